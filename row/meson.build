@@ -36,6 +36,7 @@ row_sources = files(
     'table/dictionary_table.c',
     'table/expiry.c',
     'table/row_compare.c',
+    'table/spatial_key.c',
     'table/table.c',
     'table/table_codec.c',
     'table/table_constraint.c',

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "binlog/format/private.h"
+#include "row/table/spatial_key.h"
 
 #define TAG SLICE_LITERAL("TSHV")
 
@@ -27,8 +28,8 @@ struct hidden_columns hidden_columns_of(const struct table_definition *table, st
         if ((column->options & COLUMN_GENERATED) == 0 || column_is_uncommitted(column) ||
             !table_column_is_keyed(table, i))
             continue;
-        /* The words of a full-text index depend only on the row and on the definition. */
-        if (list != NULL && !index_is_multi_valued(list)) continue;
+        /* Words and spatial cells depend only on the row and on the definition. */
+        if ((list != NULL && !index_is_multi_valued(list)) || column_is_cell(column)) continue;
         const uint64_t list_form =
             list == NULL ? 0
                          : hash_pair(list->part_count, list->parts[index_array_part(list)].flags);

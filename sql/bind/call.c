@@ -98,6 +98,18 @@ static void unpad_args(const struct function_call *call) {
     }
 }
 
+/* Gives the statement a cache if the call has an argument that is worth keeping from row to row
+ * (sql/expr/in_set.h). That is a computed constant, or a geometry, which has to be decoded. */
+static void note_kept_args(struct binder *binder, const struct expr *call) {
+    if ((call->flags & EXPR_STATEMENT_CONSTANT) != 0 || binder->statement->in_set_count > 0) return;
+    for (uint32_t i = 0; i < call->arg_count; i++) {
+        const struct expr *arg = call->args[i];
+        if ((arg->arg_count > 0 && (arg->flags & EXPR_STATEMENT_CONSTANT) != 0) ||
+            call->function->signature[0] == SIGNATURE_GEOMETRY)
+            binder->statement->in_set_count = 1;
+    }
+}
+
 static enum status call_scalar(struct binder *binder, const struct function *function,
                                struct expr **args, uint32_t arg_count, struct expr **out) {
     if (!takes_count(function, arg_count)) return report_count(binder, function);
@@ -119,6 +131,7 @@ static enum status call_scalar(struct binder *binder, const struct function *fun
     if (function->flags & FUNCTION_IS_BOOLEAN) bind_array_search(binder, expr);
     unpad_args(&call);
     enum status status = function->resolve(&call);
+    if (status == STATUS_OK && expr->kind == EXPR_CALL) note_kept_args(binder, expr);
     if (bound_has_definer(binder->security) && function->id == BUILTIN_CURRENT_USER)
         name_definer(binder, expr);
     return status;
@@ -460,7 +473,6 @@ static enum status bind_vector_call(struct binder *binder, const struct ast_expr
     if (status != STATUS_OK) return status;
     if (!function_vector_takes(function, args, ast->arg_count) && has_stored_namesake(binder, ast))
         return bind_stored(binder, ast, args, out);
-    binder->statement->in_set_count += is_distance; /* for in_sets_eval_once */
     return call_scalar(binder, function, args, ast->arg_count, out);
 }
 

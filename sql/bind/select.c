@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "cluster/table.h"
+#include "row/table/spatial_key.h"
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
 
@@ -31,7 +32,7 @@ static uint16_t origin_flags(const struct table_definition *definition, uint32_t
     for (uint32_t i = 0; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
         for (uint32_t p = 0; p < index->part_count && index->state == INDEX_PUBLIC; p++) {
-            if (index->parts[p].column != column) continue;
+            if (spatial_key_source(definition, index->parts[p].column) != column) continue;
             flags |= ORIGIN_KEY_PART;
             if (index == primary) {
                 flags |= ORIGIN_PRIMARY_KEY;

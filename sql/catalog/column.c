@@ -3,6 +3,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/common/primary_key.h"
 
+#include "row/table/spatial_key.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 
@@ -56,8 +57,10 @@ struct value column_default(const struct column_definition *column, struct arena
     UNREACHABLE();
 }
 
-static bool leads(const struct index_definition *index, uint32_t column) {
-    return index->parts[index->kind == INDEX_INVERTED ? 1 : 0].column == column;
+static bool leads(const struct table_definition *table, const struct index_definition *index,
+                  uint32_t column) {
+    const uint16_t first = index->parts[index->kind == INDEX_INVERTED ? 1 : 0].column;
+    return spatial_key_source(table, first) == column;
 }
 
 const char *column_key(const struct table_definition *definition, uint32_t column) {
@@ -66,10 +69,10 @@ const char *column_key(const struct table_definition *definition, uint32_t colum
         if (primary->parts[i].column == column) return "PRI";
     const char *found = "";
     for (uint32_t i = 0; i < definition->spatial_key_count; i++)
-        if (leads(&definition->spatial_keys[i], column)) found = "MUL";
+        if (leads(definition, &definition->spatial_keys[i], column)) found = "MUL";
     for (uint32_t i = 1; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
-        if (index->state != INDEX_PUBLIC || !leads(index, column)) continue;
+        if (index->state != INDEX_PUBLIC || !leads(definition, index, column)) continue;
         if (index->kind == INDEX_UNIQUE && index->part_count == 1) return "UNI";
         found = "MUL";
     }

@@ -9,6 +9,7 @@
 #include "cluster/table.h"
 #include "row/table/expiry.h"
 #include "row/table/partition.h"
+#include "row/table/spatial_key.h"
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
@@ -468,7 +469,8 @@ enum status info_columns_extensions(struct info_row *row) {
 static void put_part(struct info_row *row, const struct table_definition *definition,
                      const struct index_definition *index, uint32_t part) {
     const struct index_part *piece = &index->parts[part];
-    const struct column_definition *column = &definition->columns[piece->column];
+    const struct column_definition *column =
+        &definition->columns[spatial_key_source(definition, piece->column)];
     /* The first key part of a FULLTEXT index is a hidden column of words, which is not numbered. */
     bool is_full_text = index->kind == INDEX_INVERTED;
     info_uint(row, is_full_text ? part : part + 1);
@@ -495,10 +497,11 @@ static bool serves_purge(const struct table_definition *table,
 static enum status row_of_part(struct info_row *row, const struct table *base,
                                const struct index_definition *index, uint32_t part) {
     const struct table_definition *definition = base->definition;
-    const struct column_definition *column = &definition->columns[index->parts[part].column];
+    const struct column_definition *column =
+        &definition->columns[spatial_key_source(definition, index->parts[part].column)];
     info_table_name(row, definition->database, definition->name);
     bool is_full_text = index->kind == INDEX_INVERTED;
-    bool is_spatial = index->kind == INDEX_SPATIAL;
+    bool is_spatial = spatial_key_is(definition, index);
     info_int(row, is_full_text || is_spatial || index->kind == INDEX_ORDERED);
     info_text(row, definition->database);
     info_text(row, index->name);

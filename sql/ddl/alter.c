@@ -21,6 +21,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
+#include "sql/ddl/spatial.h"
 
 #define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */
 
@@ -234,6 +235,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct ast_alters *
     ddl_place_identify(alter);
     ddl_virtuals_redefine(alter);
     ddl_shard_key_follow(alter);
+    if (alter->is_forced) ddl_spatial_keys_renew(&alter->table);
     ddl_compare_float_defaults(&alter->table, actions);
     enum status status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);

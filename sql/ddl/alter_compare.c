@@ -3,6 +3,7 @@
  * The result decides the method (alter_method.c). Columns and indexes are compared with the old
  * definition, so a MODIFY that repeats a column's type changes nothing.
  */
+#include "row/table/spatial_key.h"
 #include "row/type/member_bytes.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
@@ -76,6 +77,7 @@ static uint32_t changes_of_index(const struct ddl_alter *alter,
                                  const struct index_definition *index) {
     if (index->id != 0) return 0;
     if (index->kind == INDEX_INVERTED) return ALTER_ADDS_FULL_TEXT;
+    if (spatial_key_is(wanted, index)) return ALTER_ADDS_INDEX;
     for (uint32_t p = 0; p < index->part_count; p++) {
         uint32_t column = index->parts[p].column;
         bool is_new = column >= alter->table.column_count || alter->sources[column] < 0;

@@ -4,6 +4,7 @@
  * before the statement, and only one of them may name each column. All new names take effect at
  * once, so two columns can exchange their names.
  */
+#include "row/table/spatial_key.h"
 #include "row/text/unicode.h"
 #include "sql/ddl/replica.h"
 
@@ -84,7 +85,8 @@ static const uint8_t *reused_names(const struct ddl_alter *alter) {
 static enum status check_expression(const struct ddl_table *table,
                                     const struct column_definition *owner,
                                     const uint8_t *is_reused) {
-    if (owner->default_text.size == 0 || ddl_is_word_list(owner)) return STATUS_OK;
+    if (owner->default_text.size == 0 || ddl_is_word_list(owner) || column_is_cell(owner))
+        return STATUS_OK;
     int32_t place = ddl_text_find_column(table, owner->default_text, is_reused);
     if (place < 0) return STATUS_OK;
     const char *name = ddl_text(table, table->columns[place].name);

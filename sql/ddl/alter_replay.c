@@ -18,6 +18,7 @@
 #include "base/grow.h"
 
 #include "cluster/dictionary.h"
+#include "row/table/spatial_key.h"
 #include "row/type/convert.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/ndb_comment.h"
@@ -150,9 +151,10 @@ static bool has_same_entries(const struct ddl_alter *alter, const struct table_d
                    index->part_count == local->part_count;
     for (uint32_t i = 0; is_same && i < index->part_count; i++) {
         const struct index_part *part = &index->parts[i], *was = &local->parts[i];
+        const uint16_t column = spatial_key_source(wanted, part->column);
         is_same = part->flags == was->flags && part->prefix_chars == was->prefix_chars &&
-                  (part->column < alter->table.column_count
-                       ? alter->sources[part->column] == was->column
+                  (column < alter->table.column_count
+                       ? alter->sources[column] == spatial_key_source(alter->old, was->column)
                        : computes_alike(&wanted->columns[part->column],
                                         &alter->old->columns[was->column]));
     }

@@ -21,6 +21,7 @@
  */
 #include "base/grow.h"
 #include "cluster/cluster.h"
+#include "row/table/spatial_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/function/function.h"
@@ -294,7 +295,7 @@ static enum status check_part(struct ddl_table *table, const struct table_defini
                               struct slice key, struct column_definition *column) {
     const struct expression_check check = {table, old, &of_key, ddl_text(table, key), COLUMNS_MAX};
     struct expr *bound;
-    if (ddl_is_word_list(column)) return STATUS_OK;
+    if (ddl_is_word_list(column) || column_is_cell(column)) return STATUS_OK;
     struct slice document = array_document(table, column->default_text);
     struct slice text = document.size > 0 ? document : column->default_text;
     enum status status = check_text(&check, text);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cluster/binlog/client.h"
 #include "cluster/transaction.h"
+#include "row/table/spatial_key.h"
 #include "row/text/unicode.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/engine.h"
@@ -78,6 +79,7 @@ static bool is_variable(const struct column_type *type) {
 /* MySQL has a hidden column for an expression in a key, but not for Tessera's other purposes. */
 static bool is_in_mysql(const struct table_definition *table, uint32_t column) {
     if ((table->columns[column].options & COLUMN_HIDDEN) == 0) return true;
+    if (column_is_cell(&table->columns[column])) return false;
     for (uint32_t i = 1; i < table->index_count; i++)
         if (table->indexes[i].kind != INDEX_INVERTED &&
             index_has_column(&table->indexes[i], column))

@@ -12,6 +12,7 @@
  * An expression in a key is a hidden VIRTUAL column after all other columns. See the MySQL manual,
  * "Online DDL Operations". tests/long/schema/alter_methods.py compares the prediction with MySQL.
  */
+#include "row/table/spatial_key.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
@@ -79,7 +80,8 @@ static uint32_t effects_on_columns(const struct ddl_alter *alter,
 
 static bool has_expression(const struct table_definition *table,
                            const struct index_definition *index) {
-    for (uint32_t i = 0; index->kind != INDEX_INVERTED && i < index->part_count; i++)
+    if (index->kind == INDEX_INVERTED || spatial_key_is(table, index)) return false;
+    for (uint32_t i = 0; i < index->part_count; i++)
         if (table->columns[index->parts[i].column].options & COLUMN_HIDDEN) return true;
     return false;
 }

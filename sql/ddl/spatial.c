@@ -1,9 +1,17 @@
 /* spatial.c: the rules for spatial columns and SPATIAL keys in CREATE and ALTER TABLE.
  *
- * A SPATIAL key is checked as MySQL checks it and is kept in the definition, so that schemas and
- * dumps move between the two servers unchanged. No R-tree is built, and a warning says so.
+ *   (DDL-SPATIAL-1) A new key gets entries if its column has an SRID, without which MySQL does not
+ *       search it either, and if every SQL daemon can compute cells (FORMAT_LEVEL_0_12). Otherwise
+ *       only its definition is kept, and a warning says so.
+ *   (DDL-SPATIAL-2) An existing key without entries gets them only by FORCE, because any other
+ *       ALTER TABLE would unexpectedly rebuild the table.
  */
+#include "sql/ddl/spatial.h"
+
+#include "cluster/cluster.h"
+#include "sql/common/quote.h"
 #include "sql/ddl/ndb.h"
+#include "sql/expr/geometry/cell.h"
 #include "sql/expr/geometry/srs.h"
 
 enum status ddl_spatial_srid(struct ddl_table *table, uint64_t srid, struct column_type *type) {
@@ -55,6 +63,11 @@ static enum status check_syntax(struct diagnostics *diagnostics, const struct as
     return STATUS_OK;
 }
 
+static bool may_have_entries(const struct ddl_table *table, uint32_t place) {
+    return (table->columns[place].type.flags & COLUMN_HAS_SRID) != 0 &&
+           cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_0_12;
+}
+
 enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key,
                               struct index_definition *index) {
     const struct ast_key_part *first = &key->parts.items[0];
@@ -71,10 +84,14 @@ enum status ddl_spatial_parts(struct ddl_table *table, const struct ast_key *key
     struct index_part *part = arena_new(table->arena, struct index_part);
     part->column = (uint16_t)place;
     *index = (struct index_definition){.kind = INDEX_SPATIAL, .part_count = 1, .parts = part};
-    diagnostics_warn_text(table->diagnostics, WARN_USELESS_SPATIAL_INDEX,
-                          "The spatial index on column '%s' will not be used by the query "
-                          "optimizer since Tessera keeps only its definition.",
-                          name);
+    if ((table->columns[place].type.flags & COLUMN_HAS_SRID) == 0)
+        diagnostics_warn(table->diagnostics, CONDITION_WARNING, WARN_USELESS_SPATIAL_INDEX, name);
+    else if (!may_have_entries(table, part->column))
+        diagnostics_warn_text(table->diagnostics, WARN_USELESS_SPATIAL_INDEX,
+                              "The spatial index on column '%s' will not be used by the query "
+                              "optimizer since the upgrade of the cluster is unfinished. Run ALTER "
+                              "TABLE .. FORCE after tessera upgrade --finish.",
+                              name);
     return STATUS_OK;
 }
 
@@ -111,4 +128,72 @@ enum status ddl_spatial_check(const struct ddl_table *table) {
     for (uint32_t i = 0; i < table->index_count && status == STATUS_OK; i++)
         status = check_key(table, &table->indexes[i]);
     return status;
+}
+
+/* ---- the hidden column of cells ---- */
+
+static void set_parts(struct ddl_table *table, struct index_definition *key, uint16_t source,
+                      uint16_t cell) {
+    struct index_part *parts = arena_array(table->arena, struct index_part, 2);
+    parts[0].column = source;
+    parts[1].column = cell;
+    key->kind = INDEX_SPATIAL;
+    key->parts = parts;
+    key->part_count = 2;
+}
+
+void ddl_spatial_keys_open(struct ddl_table *table, const struct table_definition *stored) {
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct index_definition *key = &table->indexes[i];
+        const uint16_t cell = key->parts[0].column;
+        if (key->kind == INDEX_SPATIAL || !spatial_key_is(stored, key)) continue;
+        set_parts(table, key, spatial_key_source(stored, cell), cell);
+    }
+}
+
+void ddl_spatial_keys_renew(struct ddl_table *table) {
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].kind == INDEX_SPATIAL && table->indexes[i].part_count == 1)
+            table->indexes[i].id = 0; /* DDL-SPATIAL-2 */
+}
+
+static void key_refresh(struct ddl_table *table, struct index_definition *key) {
+    const uint16_t source = key->parts[0].column;
+    if (key->part_count == 1) {
+        if (key->id != 0 || !may_have_entries(table, source)) return; /* DDL-SPATIAL-1 */
+        set_parts(table, key, source, (uint16_t)(EXPRESSION_PLACE + table->expression_count));
+        ddl_expression_push(
+            table, &(struct column_definition){.type = {.kind = COLUMN_BINARY,
+                                                        .length = CELL_BYTES,
+                                                        .collation = COLLATION_BINARY},
+                                               .options = COLUMN_GENERATED_VIRTUAL | COLUMN_HIDDEN,
+                                               .default_value = value_null(),
+                                               .absent_value = value_null()});
+    }
+    struct column_definition *cell = &table->expressions[key->parts[1].column - EXPRESSION_PLACE];
+    struct buffer text = buffer_of(table->arena);
+    buffer_append_text(&text, CELL_FUNCTION "(");
+    quote_name(&text, table->columns[source].name);
+    buffer_append_byte(&text, ')');
+    cell->default_text = buffer_slice(&text);
+    cell->name = slice_of_text(arena_printf(table->arena, CELL_COLUMN_PREFIX "%u", source));
+}
+
+void ddl_spatial_keys_refresh(struct ddl_table *table) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct index_definition key = table->indexes[i];
+        if (key.kind == INDEX_SPATIAL && ddl_part_is_expression(&key.parts[0])) continue;
+        if (key.kind == INDEX_SPATIAL) key_refresh(table, &key);
+        table->indexes[kept++] = key;
+    }
+    table->index_count = kept;
+}
+
+struct index_definition ddl_spatial_key_stored(struct index_definition index) {
+    if (index.kind != INDEX_SPATIAL || index.part_count == 1) return index;
+    index.kind = INDEX_ORDERED;
+    index.part_count = 1;
+    index.parts++;
+    return index;
 }

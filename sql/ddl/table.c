@@ -21,6 +21,7 @@
 #include "sql/ddl/ndb_comment.h"
 #include "sql/ddl/replica.h"
 #include "sql/ddl/ring.h"
+#include "sql/ddl/spatial.h"
 #include "sql/expr/node.h"
 #include "sql/query/transaction.h"
 
@@ -90,9 +91,10 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     table->expressions = arena_array(table->arena, struct column_definition, hidden + 1);
     memcpy(table->expressions, definition->columns + columns, hidden * sizeof *table->expressions);
     table->expression_count = table->expression_capacity = hidden;
-    for (uint32_t i = 0; i < indexes; i++) parts_to_expressions(table, i, columns);
     table->column_count = table->column_capacity = columns;
     table->index_count = table->index_capacity = indexes;
+    ddl_spatial_keys_open(table, definition);
+    for (uint32_t i = 0; i < indexes; i++) parts_to_expressions(table, i, columns);
     if (table_row_id_column(definition) < 0) table->primary = definition->indexes[0];
     if (definition->options & TABLE_EXPIRES)
         table->expiry_column = definition->columns[definition->expiry_column].name;
@@ -165,7 +167,8 @@ static struct index_definition *sorted_indexes(const struct ddl_table *table) {
     uint32_t at = 1;
     for (int rank = 0; rank <= KEY_RANK_FULL_TEXT; rank++)
         for (uint32_t i = 0; i < table->index_count; i++)
-            if (key_rank(table, &table->indexes[i]) == rank) sorted[at++] = table->indexes[i];
+            if (key_rank(table, &table->indexes[i]) == rank)
+                sorted[at++] = ddl_spatial_key_stored(table->indexes[i]);
     CHECK(at == table->index_count + 1);
     return sorted;
 }
@@ -219,6 +222,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (!has_visible_column(table))
         return diagnostics_error(table->diagnostics, ER_TABLE_MUST_HAVE_A_VISIBLE_COLUMN);
     ddl_engine_finish(table);
+    ddl_spatial_keys_refresh(table);
     enum status status = ddl_full_texts_refresh(table);
     if (status == STATUS_OK) status = ddl_spatial_check(table);
     if (status == STATUS_OK) status = ddl_indexes_finish(table);

@@ -9,6 +9,7 @@
  * which is one row read (plan/cost.h).
  */
 #include "row/json/json.h"
+#include "row/table/spatial_key.h"
 #include "sql/explain/private.h"
 #include "sql/expr/function.h"
 #include "sql/plan/shard_join.h"
@@ -98,8 +99,9 @@ static void print_index(struct report *report, const struct plan_scan *scan,
     if (path->part_count == 0) return;
     begin(report, "used_key_parts", '[');
     for (uint32_t i = 0; i < path->part_count; i++) {
+        const uint16_t place = definition->indexes[path->index].parts[i].column;
         const struct column_definition *column =
-            &definition->columns[definition->indexes[path->index].parts[i].column];
+            &definition->columns[spatial_key_source(definition, place)];
         put_text(report, NULL,
                  column->options & COLUMN_HIDDEN ? column->default_text : column->name);
     }

@@ -4,11 +4,13 @@
  */
 #include "sql/explain/private.h"
 
+#include "row/table/spatial_key.h"
 #include "row/text/collation.h"
 #include "sql/expr/function.h"
 #include "sql/plan/shard_join.h"
 
 enum { EXPLAIN_COLUMN_COUNT = 12 };
+#define SPATIAL_KEY_BYTES 34 /* MySQL counts a bounding box and its length. */
 
 static const char *const column_names[EXPLAIN_COLUMN_COUNT] = {
     "id",  "select_type", "table", "partitions", "type",     "possible_keys",
@@ -44,6 +46,7 @@ static uint32_t key_part_bytes(const struct column_type *type, uint32_t prefix_c
 
 uint32_t explain_key_bytes(const struct access_path *path) {
     const struct table_definition *definition = path->table->definition;
+    if (spatial_key_is(definition, &definition->indexes[path->index])) return SPATIAL_KEY_BYTES;
     uint32_t bytes = 0;
     for (uint32_t i = 0; i < path->part_count; i++) {
         const struct index_part *part = &definition->indexes[path->index].parts[i];

@@ -5,6 +5,7 @@
 
 #include "base/wait.h"
 #include "sql/expr/coerce.h"
+#include "sql/expr/in_set.h"
 #include "sql/expr/node.h"
 
 const char *function_name(const struct function *function) { return function->name; }
@@ -38,9 +39,12 @@ const char *function_lower_case(const struct function *function, struct arena *a
 enum status function_args(const struct expr *expr, struct eval_context *context, struct value *args,
                           bool *is_null_out) {
     bool takes_null = (expr->function->flags & FUNCTION_TAKES_NULL) != 0;
+    /* The arguments of a constant call would only crowd its own value out of the cache. */
+    const bool may_keep = context->in_sets != NULL && (expr->flags & EXPR_STATEMENT_CONSTANT) == 0;
     *is_null_out = false;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        enum status status = expr_eval(expr->args[i], context, &args[i]);
+        enum status status = may_keep ? in_sets_eval_once(expr->args[i], context, &args[i])
+                                      : expr_eval(expr->args[i], context, &args[i]);
         if (status != STATUS_OK) return status;
         if (!value_is_null(&args[i])) continue;
         *is_null_out = true;

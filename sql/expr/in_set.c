@@ -11,6 +11,7 @@
 
 #define VALUE_WORK         32 /* WAIT-7 */
 #define CONSTANT_COUNT_MAX 16
+#define CONSTANT_BYTES_MAX (4 * MIB) /* A longer value is not worth the memory of a copy. */
 
 struct in_set {
     struct value_table whole, with_null;
@@ -18,12 +19,16 @@ struct in_set {
     bool is_made;
 };
 
+struct constant {
+    const struct expr *expr;
+    struct argument_memo *memo; /* NULL if the expression must be evaluated each time */
+};
+
 struct in_sets {
     struct arena *arena;
     struct in_set *sets;
     uint32_t count, constant_count;
-    const struct expr *constants[CONSTANT_COUNT_MAX];
-    struct value values[CONSTANT_COUNT_MAX];
+    struct constant constants[CONSTANT_COUNT_MAX];
 };
 
 struct in_sets *in_sets_open(struct arena *arena, uint32_t count) {
@@ -35,20 +40,67 @@ struct in_sets *in_sets_open(struct arena *arena, uint32_t count) {
     return sets;
 }
 
+/* Returns whether a statement constant has no effect and cannot change. LAST_INSERT_ID() can. */
+static bool is_stable(const struct expr *expr) {
+    if ((expr->flags & EXPR_WAITS) != 0 || expr->kind == EXPR_SLOT ||
+        expr_is_call_with(expr, FUNCTION_READS_SESSION))
+        return false;
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!is_stable(expr->args[i])) return false;
+    return true;
+}
+
+static const struct constant *constant_find(const struct in_sets *sets, const struct expr *expr) {
+    for (uint32_t i = 0; i < sets->constant_count; i++)
+        if (sets->constants[i].expr == expr) return &sets->constants[i];
+    return NULL;
+}
+
+/* Returns NULL if the cache is full. `value` is NULL if it must not be used again. */
+static const struct constant *constant_add(struct eval_context *context, const struct expr *expr,
+                                           const struct value *value) {
+    struct in_sets *sets = context->in_sets;
+    if (sets->constant_count == CONSTANT_COUNT_MAX) return NULL;
+    struct constant *constant = &sets->constants[sets->constant_count++];
+    constant->expr = expr;
+    if (value == NULL || !is_stable(expr)) return constant;
+    if (value_holds_bytes(value) && value->size > CONSTANT_BYTES_MAX) return constant;
+    constant->memo = arena_new(sets->arena, struct argument_memo);
+    constant->memo->arena = sets->arena;
+    constant->memo->value = value_copy_yielding(value, sets->arena, context->waiter);
+    return constant;
+}
+
 enum status in_sets_eval_once(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
-    struct in_sets *sets = context->in_sets;
-    if (sets == NULL || expr->arg_count == 0 || (expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
+    if (context->in_sets == NULL || expr->arg_count == 0 ||
+        (expr->flags & EXPR_STATEMENT_CONSTANT) == 0)
         return expr_eval(expr, context, out);
-    for (uint32_t i = 0; i < sets->constant_count; i++) {
-        *out = sets->values[i];
-        if (sets->constants[i] == expr) return STATUS_OK;
+    const struct constant *constant = constant_find(context->in_sets, expr);
+    if (constant != NULL && constant->memo != NULL) {
+        *out = constant->memo->value;
+        return STATUS_OK;
     }
+    const struct diagnostics *diagnostics = context->diagnostics;
+    const uint32_t warning_count = diagnostics->warning_count;
     const enum status status = expr_eval(expr, context, out);
-    if (status != STATUS_OK || sets->constant_count == CONSTANT_COUNT_MAX) return status;
-    sets->values[sets->constant_count] = value_copy_yielding(out, sets->arena, context->waiter);
-    sets->constants[sets->constant_count++] = expr;
-    return STATUS_OK;
+    const bool is_quiet =
+        diagnostics->warning_count == warning_count && diagnostics->error.number == 0;
+    if (status == STATUS_OK && constant == NULL) constant_add(context, expr, is_quiet ? out : NULL);
+    return status;
+}
+
+struct argument_memo *in_sets_memo(const struct expr *arg, struct eval_context *context,
+                                   const struct value *value) {
+    const bool is_constant = (arg->flags & EXPR_STATEMENT_CONSTANT) != 0;
+    if (context->in_sets == NULL || !(is_constant || expr_is_variable_read(arg))) return NULL;
+    const struct constant *constant = constant_find(context->in_sets, arg);
+    /* Only in_sets_eval_once adds a computed argument, because only it sees the warnings. */
+    if (constant == NULL && arg->arg_count == 0) constant = constant_add(context, arg, value);
+    if (constant == NULL || constant->memo == NULL) return NULL;
+    const bool is_same =
+        is_constant || slice_equal(value_slice(value), value_slice(&constant->memo->value));
+    return is_same ? constant->memo : NULL;
 }
 
 /* Returns the number of compared columns: 1 for EXPR_IN, and the row's width for EXPR_IN_ROWS. */

@@ -14,9 +14,21 @@ struct in_sets *in_sets_open(struct arena *arena, uint32_t count);
  * -1 for NULL. */
 MUST_USE enum status in_set_truth(const struct expr *expr, struct eval_context *context,
                                   int *truth_out);
-/* Works like expr_eval, but keeps the values of the first few statement constants in the cache. The
- * binder must have counted the caller in in_set_count, or there may be no cache. */
+/* Works like expr_eval, but keeps the values of the first few statement constants in the cache. A
+ * constant that raises a warning is evaluated each time, so that the warning is repeated. There is
+ * a cache only if the binder has made in_set_count positive. */
 MUST_USE enum status in_sets_eval_once(const struct expr *expr, struct eval_context *context,
                                        struct value *out);
+
+/* A place for what a function derives from an argument, such as a decoded geometry. */
+struct argument_memo {
+    struct arena *arena; /* lasts as long as the execution */
+    struct value value;  /* the argument's value, in that arena */
+    void *derived;       /* NULL until the function sets it */
+};
+/* Returns the memo of an argument that is a constant or a user variable, and has just given the
+ * string `value`. Returns NULL if the cache has no place for it, or the variable has changed. */
+struct argument_memo *in_sets_memo(const struct expr *arg, struct eval_context *context,
+                                   const struct value *value);
 
 #endif

@@ -12,6 +12,7 @@ sources = files(
     'function.c',
     'function_read.c',
     'geometry/args.c',
+    'geometry/cell.c',
     'geometry/edge.c',
     'geometry/engine.c',
     'geometry/geojson.c',

@@ -1,7 +1,10 @@
 /* spatial_measures.c: spatial measurements and predicates, such as ST_Distance and ST_Contains. */
+#include "sql/function/spatial_measures.h"
+
 #include <math.h>
 
 #include "sql/expr/geometry/args.h"
+#include "sql/expr/geometry/cell.h"
 #include "sql/expr/geometry/measure.h"
 #include "sql/expr/geometry/relate.h"
 #include "sql/function/private.h"
@@ -36,16 +39,14 @@ static enum status eval_area(const struct expr *expr, struct eval_context *conte
 }
 
 static bool build_shapes(struct spatial_call *call, struct shape shapes[2]) {
-    const struct srs *srs = call->values[0].srs;
-    return shape_build(&call->work, srs, &call->values[0].paths, &shapes[0]) &&
-           shape_build(&call->work, srs, &call->values[1].paths, &shapes[1]);
+    return spatial_shape(call, 0, &shapes[0]) && spatial_shape(call, 1, &shapes[1]);
 }
 
 static enum status eval_distance(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     struct shape shapes[2];
-    enum status status = spatial_read_args(&call, "mmt", out);
+    enum status status = spatial_read_args(&call, "ppt", out);
     if (status != STATUS_OK || call.in.is_null || spatial_has_empty_arg(&call)) return status;
     if (!build_shapes(&call, shapes)) return spatial_status(&call);
     double distance = relate_distance(&shapes[0], &shapes[1]);
@@ -78,7 +79,7 @@ static enum status eval_distance_sphere(const struct expr *expr, struct eval_con
                                         struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
     const struct geometry_paths *a = &call.values[0].paths, *b = &call.values[1].paths;
-    enum status status = spatial_read_args(&call, "mmd", out);
+    enum status status = spatial_read_args(&call, "ppd", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     double radius = expr->arg_count > 2 ? call.in.args[2].d : sphere_radius(call.values[0].srs);
     if (radius <= 0)
@@ -223,7 +224,7 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
     struct spatial_call call = spatial_call_of(expr, context);
     const enum predicate predicate = (enum predicate)expr->function->variant;
     struct shape shapes[2];
-    enum status status = spatial_read_args(&call, "mm", out);
+    enum status status = spatial_read_args(&call, "pp", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (spatial_has_empty_arg(&call)) {
         *out = predicate_of_empty(&call);
@@ -250,19 +251,45 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
 static enum status eval_box_relation(const struct expr *expr, struct eval_context *context,
                                      struct value *out) {
     struct spatial_call call = spatial_call_of(expr, context);
-    enum status status = spatial_read_args(&call, "mm", out);
+    enum status status = spatial_read_args(&call, "pp", out);
     if (status != STATUS_OK || call.in.is_null) return status;
     if (spatial_has_empty_arg(&call)) {
         *out = predicate_of_empty(&call);
         return STATUS_OK;
     }
-    const struct srs *srs = call.values[0].srs;
-    struct box first = measure_box(&call.work, srs, &call.values[0].paths);
-    struct box second = measure_box(&call.work, srs, &call.values[1].paths);
-    if (srs_is_geographic(srs)) box_move_near(&second, &first);
+    struct box first = spatial_box(&call, 0), second = spatial_box(&call, 1);
+    if (srs_is_geographic(call.values[0].srs)) box_move_near(&second, &first);
     const struct spatial_relation relation = relate_boxes(&first, &second);
     *out = value_of_int(predicate_holds((enum predicate)expr->function->variant, &relation, 2, 2));
     return spatial_status(&call);
+}
+
+bool function_needs_contact(const struct function *function) {
+    return (function->eval == eval_relation || function->eval == eval_box_relation) &&
+           function->variant != PREDICATE_DISJOINT;
+}
+
+/* ---- the hidden column of a SPATIAL key ---- */
+
+static enum status resolve_cell(struct function_call *call) {
+    function_type_bytes(call, CELL_BYTES);
+    return STATUS_OK;
+}
+
+/* A NULL gets a cell too, so that the row is refused for its spatial column. */
+static enum status eval_cell(const struct expr *expr, struct eval_context *context,
+                             struct value *out) {
+    struct geometry_work work = {.arena = context->arena, .waiter = context->waiter};
+    struct value given;
+    const enum status status = expr_eval(expr->args[0], context, &given);
+    if (status != STATUS_OK) return status;
+    const struct arena_mark mark = arena_mark(context->arena);
+    const struct cell cell =
+        cell_of(&work, given.kind == VALUE_STRING ? value_slice(&given) : SLICE_EMPTY);
+    arena_release(context->arena, &mark);
+    if (work.status != STATUS_OK) return geometry_work_error(&work, context->diagnostics);
+    *out = value_of_binary(arena_copy(context->arena, slice_of(cell.bytes, CELL_BYTES)));
+    return STATUS_OK;
 }
 
 #define PREDICATE(name, eval, predicate)                                                           \
@@ -278,6 +305,9 @@ static const struct function functions[] = {
     PREDICATE("MBROVERLAPS", eval_box_relation, PREDICATE_OVERLAPS),
     PREDICATE("MBRTOUCHES", eval_box_relation, PREDICATE_TOUCHES),
     PREDICATE("MBRWITHIN", eval_box_relation, PREDICATE_WITHIN),
+    PURE_FUNCTION(CELL_FUNCTION, 1, 1, "b",
+                  FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL | FUNCTION_INTERNAL, resolve_cell,
+                  eval_cell),
     SPATIAL_FUNCTION("ST_AREA", 1, 1, "g", function_resolve_double, eval_area),
     SPATIAL_FUNCTION("ST_CENTROID", 1, 1, "g", resolve_centroid, eval_centroid),
     PREDICATE("ST_CONTAINS", eval_relation, PREDICATE_CONTAINS),

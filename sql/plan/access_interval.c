@@ -6,6 +6,7 @@
  *     c < e, c BETWEEN e AND f, ..     one range
  *     c LIKE 'abc%'                    one range
  *     e MEMBER OF (c) and the like     points, of the array part of a multi-valued index
+ *     ST_Contains(e, g) and the like   ranges, of the cells of a SPATIAL key (access_area.h)
  *     any of these OR any of these     the list of both, when all are about the same column
  *     ? IS NULL OR any of these        also all values, if the constant is true
  *     c <> e, c NOT IN (e, ..)         the ranges between the values
@@ -44,6 +45,7 @@
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/expr/node.h"
+#include "sql/plan/access_area.h"
 
 /* ---- one conjunct ---- */
 
@@ -400,6 +402,16 @@ static bool find_elements(const struct access_input *input, const struct expr *e
     return false;
 }
 
+static bool find_area(const struct access_input *input, const struct expr *expr, uint32_t column,
+                      struct found *found) {
+    const struct expr *area = access_area_of(input, expr, column);
+    if (area == NULL || !is_known(area, input)) return false;
+    found->is_exact = false;
+    found_add(found, input,
+              (struct access_interval){.low = area, .high = expr_copy(input->arena, area)});
+    return true;
+}
+
 /* Adds the intervals that one condition allows for one column to `found`. Returns false if an index
  * on the column cannot use the condition. */
 static bool find_intervals(const struct access_input *input, const struct expr *expr,
@@ -413,7 +425,8 @@ static bool find_intervals(const struct access_input *input, const struct expr *
     case EXPR_BETWEEN: return find_between(input, expr, column, found);
     case EXPR_IS_NULL: return find_null(input, expr, column, found);
     case EXPR_LIKE: return find_like(input, expr, column, found);
-    case EXPR_CALL: return find_elements(input, expr, column, found);
+    case EXPR_CALL:
+        return find_area(input, expr, column, found) || find_elements(input, expr, column, found);
     case EXPR_OR: break;
     default: return false;
     }

@@ -20,6 +20,7 @@
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"
+#include "sql/plan/access_area.h"
 
 #define POINTS_A_TURN 512
 /* How date and time bounds are converted, regardless of sql_mode. Invalid dates are allowed,
@@ -481,12 +482,32 @@ static enum status add_except(struct maker *maker, uint32_t part, const struct e
     return status;
 }
 
+static enum status add_area(struct maker *maker, uint32_t part, const struct expr *area) {
+    const struct table_definition *table = maker->path->table->definition;
+    const uint16_t source =
+        spatial_key_source(table, table->indexes[maker->path->index].parts[part].column);
+    struct cell_cover cover;
+    enum status status =
+        access_area_cover(area, &table->columns[source].type, maker->context, maker->arena, &cover);
+    for (uint32_t i = 0; status == STATUS_OK && i < cover.count; i++) {
+        const struct key_bounds bounds = {
+            .low = value_of_binary(slice_of(cover.ranges[i].low.bytes, CELL_BYTES)),
+            .high = value_of_binary(slice_of(cover.ranges[i].high.bytes, CELL_BYTES)),
+            .low_kind = KEY_BOUND_INCLUSIVE,
+            .high_kind = KEY_BOUND_EXCLUSIVE};
+        status = add_between(maker, part, &bounds);
+    }
+    return status;
+}
+
 /* Adds the positions of one interval, without restricting the parts after `part`. */
 static enum status add_interval(struct maker *maker, uint32_t part,
                                 const struct access_interval *interval) {
     const bool is_padded = (interval->flags & ACCESS_PADDED) != 0;
     if ((interval->flags & ACCESS_LIKE) != 0) return add_like(maker, part, interval);
     if ((interval->flags & ACCESS_EXCEPT) != 0) return add_except(maker, part, interval->low);
+    if (interval->low != interval->high && column_is_cell(part_column(maker, part)))
+        return add_area(maker, part, interval->low);
     if (!is_padded && !access_interval_is_point(interval)) return add_range(maker, part, interval);
     bool is_empty;
     enum status status = point_value(maker, part, interval, &is_empty);

@@ -14,6 +14,7 @@
  * NULL on TEXT, BLOB and JSON columns.
  */
 #include "base/codec/hex.h"
+#include "row/table/spatial_key.h"
 #include "row/text/collation.h"
 #include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
@@ -175,7 +176,8 @@ static void put_parts(struct session *session, struct buffer *out,
     for (uint32_t i = first; i < index->part_count; i++) {
         const struct index_part *part = &index->parts[i];
         if (i > first) buffer_append_text(out, ",");
-        const struct column_definition *column = &definition->columns[part->column];
+        const struct column_definition *column =
+            &definition->columns[spatial_key_source(definition, part->column)];
         if (column->options & COLUMN_HIDDEN) {
             buffer_append_text(out, "(");
             buffer_append(out, column->default_text);
@@ -189,8 +191,8 @@ static void put_parts(struct session *session, struct buffer *out,
     buffer_append_text(out, ")");
 }
 
-static const char *key_word(const struct index_definition *index) {
-    switch ((enum index_kind)index->kind) {
+static const char *key_word(enum index_kind kind) {
+    switch (kind) {
     case INDEX_PRIMARY: return "PRIMARY KEY";
     case INDEX_UNIQUE: return "UNIQUE KEY ";
     case INDEX_ORDERED: return "KEY ";
@@ -218,7 +220,7 @@ static void put_parser(struct buffer *out, const struct table_definition *defini
 static void put_index(struct session *session, struct buffer *out,
                       const struct table_definition *definition,
                       const struct index_definition *index) {
-    buffer_append_text(out, key_word(index));
+    buffer_append_text(out, key_word(spatial_key_declared_kind(definition, index)));
     if (index->kind != INDEX_PRIMARY) session_quote_name(session, out, index->name);
     put_parts(session, out, definition, index);
     if (index->names_btree) buffer_append_text(out, " USING BTREE");

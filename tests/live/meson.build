@@ -230,6 +230,7 @@ live_tests = {
     'sql/skewed_plans': [],
     'sql/skip_scans': [],
     'sql/spatial': [],
+    'sql/spatial_index': [],
     'sql/spatial_workers': [],
     'sql/vector_type': [],
     'sql/writes': [],

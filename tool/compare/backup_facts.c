@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "row/table/spatial_key.h"
 #include "tool/compare/backup_private.h"
 
 struct description {
@@ -63,9 +64,10 @@ static void column_add(struct description *description, uint32_t place) {
 static void index_add(struct description *description, const struct index_definition *index) {
     static const char *const kinds[] = {"PRIMARY KEY", "UNIQUE", "KEY", "FULLTEXT", "SPATIAL"};
     struct buffer *text = &description->text;
-    buffer_append_text(text, kinds[index->kind]);
+    buffer_append_text(text, kinds[spatial_key_declared_kind(description->table, index)]);
     for (uint32_t i = 0; i < index->part_count; i++) {
-        put_column_name(description, index->parts[i].column);
+        put_column_name(description,
+                        spatial_key_source(description->table, index->parts[i].column));
         if (index->parts[i].prefix_chars > 0)
             buffer_printf(text, "(%u)", index->parts[i].prefix_chars);
         if (index->parts[i].flags & INDEX_PART_DESCENDING) buffer_append_text(text, " DESC");

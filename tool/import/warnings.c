@@ -37,9 +37,6 @@ void warnings_print_one(struct importer *import, const char *text, const char *c
 static const struct table_rule {
     const char *phrase, *other_phrase, *text;
 } table_rules[] = {
-    {"\n  SPATIAL KEY ", NULL,
-     "Tessera never uses a SPATIAL key, so a search by area reads the whole table. Index a "
-     "generated column with a coordinate instead."},
     {" ENGINE=MyISAM", NULL,
      "MyISAM tables become transactional. ROLLBACK and a failed statement undo their changes, and "
      "their writers hold row locks until the commit and can deadlock."},

@@ -4,6 +4,15 @@
 #include <math.h>
 
 #include "sql/expr/geometry/measure.h"
+#include "sql/expr/in_set.h"
+
+/* A constant argument that is decoded and checked, in the execution's cache. */
+struct prepared_geometry {
+    struct arena *arena;
+    struct spatial_value value;
+    struct shape shape; /* It has no elements until a function needs it. */
+    struct box box;     /* It is empty until a function needs it. */
+};
 
 struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context) {
     return (struct spatial_call){.expr = expr,
@@ -87,6 +96,7 @@ enum status spatial_decode(struct spatial_call *call, const struct value *value,
         !geometry_decode(&call->work, value_slice(value), &out->geometry, &out->srid))
         return spatial_invalid(call);
     out->srs = srs_find(out->srid);
+    out->prepared = NULL;
     out->paths = geometry_flatten(&call->work, &out->geometry);
     return geometry_is_finite(&call->work, &out->paths) ? STATUS_OK : spatial_invalid(call);
 }
@@ -123,9 +133,9 @@ static enum status check_system(struct spatial_call *call, struct spatial_value 
     if (value->srid != call->values[0].srid)
         return diagnostics_error(diagnostics, ER_GIS_DIFFERENT_SRIDS, spatial_name(call),
                                  (unsigned)call->values[0].srid, (unsigned)value->srid);
-    if (letter == 'k') return STATUS_OK;
+    if (letter == 'k' || value->prepared != NULL) return STATUS_OK;
     const enum status status = spatial_check_range(call, value, SPATIAL_ARGUMENT);
-    if (letter == 'm' && has_other_angles(value->srs))
+    if ((letter == 'm' || letter == 'p') && has_other_angles(value->srs))
         scale(&call->work, &value->paths, value->srs->unit);
     return status;
 }
@@ -135,18 +145,63 @@ static bool has_other_byte_order(const struct value *value) {
            value->bytes[GEOMETRY_SRID_BYTES] != 1;
 }
 
+static enum status read_geometry(struct spatial_call *call, size_t arg, char letter) {
+    const struct value *given = &call->in.args[arg].value;
+    struct spatial_value *value = &call->values[arg];
+    const bool may_keep = letter == 'p' && given->kind == VALUE_STRING &&
+                          (call->expr->flags & EXPR_STATEMENT_CONSTANT) == 0;
+    struct argument_memo *memo =
+        may_keep ? in_sets_memo(call->expr->args[arg], call->context, given) : NULL;
+    if (memo != NULL && memo->derived != NULL) {
+        *value = ((const struct prepared_geometry *)memo->derived)->value;
+        return check_system(call, value, letter);
+    }
+    if (memo != NULL) call->work.arena = memo->arena;
+    enum status status = spatial_decode(call, given, value);
+    call->work.arena = call->context->arena;
+    if (status == STATUS_OK && letter != 'a') status = check_system(call, value, letter);
+    if (status != STATUS_OK || memo == NULL) return status;
+    memo->derived = value->prepared = arena_new(memo->arena, struct prepared_geometry);
+    *value->prepared =
+        (struct prepared_geometry){.arena = memo->arena, .value = *value, .box = box_empty()};
+    return spatial_status(call);
+}
+
 enum status spatial_read_args(struct spatial_call *call, const char *shape, struct value *out) {
     enum status status = function_read(call->expr, call->context, shape, &call->in, out);
     if (call->in.is_null) return status;
-    for (size_t i = 0; status == STATUS_OK && i < strspn(shape, "gmeka"); i++) {
+    for (size_t i = 0; status == STATUS_OK && i < strspn(shape, "gmpeka"); i++) {
         CHECK(i < ARRAY_COUNT(call->values));
         if (shape[i] == 'e' && has_other_byte_order(&call->in.args[i].value))
             return diagnostics_error(call->context->diagnostics, ER_GIS_DATA_WRONG_ENDIANESS);
-        status = spatial_decode(call, &call->in.args[i].value, &call->values[i]);
-        if (status == STATUS_OK && shape[i] != 'a')
-            status = check_system(call, &call->values[i], shape[i]);
+        status = read_geometry(call, i, shape[i]);
     }
     return status;
+}
+
+bool spatial_shape(struct spatial_call *call, uint32_t arg, struct shape *out) {
+    const struct spatial_value *value = &call->values[arg];
+    struct prepared_geometry *prepared = value->prepared;
+    if (prepared == NULL) return shape_build(&call->work, value->srs, &value->paths, out);
+    if (prepared->shape.elements == NULL) {
+        call->work.arena = prepared->arena;
+        const bool is_built = shape_build(&call->work, value->srs, &value->paths, out);
+        call->work.arena = call->context->arena;
+        if (!is_built) return false;
+        prepared->shape = *out;
+    }
+    *out = prepared->shape;
+    out->work = &call->work;
+    return true;
+}
+
+struct box spatial_box(struct spatial_call *call, uint32_t arg) {
+    const struct spatial_value *value = &call->values[arg];
+    struct prepared_geometry *prepared = value->prepared;
+    if (prepared != NULL && prepared->box.low.x <= prepared->box.high.x) return prepared->box;
+    const struct box box = measure_box(&call->work, value->srs, &value->paths);
+    if (prepared != NULL && call->work.status == STATUS_OK) prepared->box = box;
+    return box;
 }
 
 /* ---- results ---- */

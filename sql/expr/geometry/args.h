@@ -3,14 +3,14 @@
 #define SQL_EXPR_GEOMETRY_ARGS_H
 
 #include "sql/expr/function_read.h"
-#include "sql/expr/geometry/geometry.h"
-#include "sql/expr/geometry/srs.h"
+#include "sql/expr/geometry/shape.h"
 
 struct spatial_value {
     struct geometry geometry;
     struct geometry_paths paths;
     uint32_t srid;
-    const struct srs *srs; /* NULL if the SRID is unknown */
+    const struct srs *srs;              /* NULL if the SRID is unknown */
+    struct prepared_geometry *prepared; /* set if the value is kept for the whole execution */
 };
 
 /* One evaluation of a spatial function. */
@@ -28,6 +28,7 @@ struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context
  *     g  a geometry in a known reference system, with coordinates in its range;
  *        two such arguments must have the same SRID
  *     m  like g, but geographic coordinates are converted to degrees for measuring
+ *     p  like m, but a constant is decoded once for all rows, so the caller must not change it
  *     e  like g, but a wrong byte order raises ER_GIS_DATA_WRONG_ENDIANESS (3055)
  *     k  a geometry in a known reference system
  *     a  any geometry
@@ -37,6 +38,10 @@ MUST_USE enum status spatial_read_args(struct spatial_call *call, const char *sh
 static inline bool spatial_has_empty_arg(const struct spatial_call *call) {
     return call->values[0].paths.count == 0 || call->values[1].paths.count == 0;
 }
+/* These return the search tree and the bounding box of argument `arg`, which must not be empty.
+ * Those of a constant `p` argument are computed once. The first returns false like shape_build. */
+MUST_USE bool spatial_shape(struct spatial_call *call, uint32_t arg, struct shape *out);
+struct box spatial_box(struct spatial_call *call, uint32_t arg);
 /* Decodes an evaluated argument as a geometry, without checking its SRID or its coordinate range.
  */
 MUST_USE enum status spatial_decode(struct spatial_call *call, const struct value *value,

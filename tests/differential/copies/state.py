@@ -187,16 +187,18 @@ class Reader:
             if position == "1" and (is_portable or self.is_tessera):
                 columns = ", ".join(quoted(part[3]) for part in index_parts if part[0] == index and part[3])
                 probes = self.word_probes(table, columns) if index_type == "FULLTEXT" else \
-                    self.column_probes(table, quoted(index), quoted(column)) if column else self.expression_probes(table, quoted(index), expression)
+                    self.column_probes(table, quoted(index), quoted(column), index_type) if column else \
+                    self.expression_probes(table, quoted(index), expression)
                 self.state[Fact(*key, f"lookups in {index}", is_portable)] = [
                     (sought, *row) for sought, clauses in probes for row in self.answer(f"SELECT {label} FROM {clauses}")]
 
     # A probe is a pair of what is sought, and of the clauses after FROM that seek it through an index.
 
     @staticmethod
-    def column_probes(table, index, column):
+    def column_probes(table, index, column, index_type):
         values = f"SELECT DISTINCT {column} AS sought FROM {table} USE INDEX () ORDER BY 1 DESC LIMIT {PROBES}"
-        return [("", f"({values}) AS probes STRAIGHT_JOIN {table} FORCE INDEX ({index}) ON {column} = sought")]
+        area = f" AND MBREquals({column}, sought)" if index_type == "SPATIAL" else ""
+        return [("", f"({values}) AS probes STRAIGHT_JOIN {table} FORCE INDEX ({index}) ON {column} = sought{area}")]
 
     def word_probes(self, table, columns):
         texts = self.samples(f"LEFT(CONVERT(CONCAT_WS(' ', {columns}) USING utf8mb4), 200)", table)

@@ -128,6 +128,26 @@ def test_an_older_database_keeps_its_collation_and_expressions_until_it_is_conve
         assert [facts(table) for table in ("shop.earlier", "shop.later", "shop.latest")] == [["0|0.00|1"], ["1|0.00|1"], ["0|0|1"]]
 
 
+def test_a_spatial_key_gets_entries_only_by_force_after_the_upgrade():
+    def search(table):
+        """Returns the key that the search uses, and its rows."""
+        select = f"SELECT id FROM {table} FORCE INDEX (place) WHERE MBRIntersects(POINT(30, 40), place)"
+        return [answer(f"EXPLAIN {select}")[0].split("|")[6], *answer(select)]
+
+    cluster = Cluster()
+    with contextlib.ExitStack() as stack:
+        start(cluster, fixtures.FOLDER / "0.11.0/replicated.tar.xz", stack)
+        answer = stack.enter_context(fixtures.Session(cluster)).answer
+        assert answer("USE shop") == answer("CREATE TABLE early (id INT, place POINT NOT NULL SRID 0, SPATIAL KEY (place))") == []
+        assert "|3674|" in answer("SHOW WARNINGS")[0]
+        assert answer("INSERT INTO early VALUES (2, POINT(30, 40))") == answer("ALTER TABLE early FORCE") == []
+        cluster.tool("upgrade", "--finish")
+        assert wait_until(lambda: answer("SET NAMES utf8mb4") + answer("SELECT 'ა' = 'Ა'") == ["0"])
+        for table in "documents", "early":
+            assert answer(f"ALTER TABLE {table} COMMENT 'x'") == [] and search(table) == ["NULL", "2"]
+            assert answer(f"ALTER TABLE {table} FORCE") == [] and search(table) == ["place", "2"]
+
+
 @each_archive
 def test_a_directory_of_a_release_opens(archive):
     cluster = Cluster()

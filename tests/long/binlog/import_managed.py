@@ -277,11 +277,11 @@ class Move:
         text = self.tool("--check")
         run(self.mysql, "SET GLOBAL group_concat_max_len = DEFAULT")
         lines = text.splitlines()
-        for phrase, objects in (("SPATIAL key", "2 objects: `shop`.`area`, `shop`.`place`"), ("MEMORY tables", "1 object: `shop`.`cache`"),
+        for phrase, objects in (("MEMORY tables", "1 object: `shop`.`cache`"),
                                 ("MyISAM tables become", "2 objects: `shop`.`area`, `shop`.`post`"), ("FULLTEXT keys", "1 object: `shop`.`post`"),
                                 ("The definer `app`@`%`", "2 objects: `shop`.`t`, `shop`.`v`")):
             expect([after.strip() for line, after in zip(lines, lines[1:]) if phrase in line] == [objects], text)
-        expect("group_concat_max_len is '5000' on MySQL" in text and "read the 6 warnings" in text, text)
+        expect("group_concat_max_len is '5000' on MySQL" in text and "read the 5 warnings" in text, text)
         expect("The definer" not in self.tool("--check", databases=""), "an account that is imported is missed")
 
 

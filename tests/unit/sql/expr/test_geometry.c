@@ -3,6 +3,8 @@
 #include <criterion/criterion.h>
 #include <math.h>
 
+#include "base/codec/hex.h"
+#include "sql/expr/geometry/cell.h"
 #include "sql/expr/geometry/relate.h"
 #include "tests/unit/base/chunks.h"
 
@@ -124,4 +126,27 @@ Test(geometry, the_distance_of_large_polygons_does_not_compare_all_pairs_of_edge
     const struct shape a = circle(edge_count, 3, 4), b = circle(edge_count, 0, 0);
     cr_expect_float_eq(relate_distance(&a, &b), 3, 1e-6);
     cr_expect_lt(work.steps, 500 * (uint64_t)edge_count);
+}
+
+/* The values follow from "Spatial cells" in docs/internals/formats.md (CELL-1). */
+Test(geometry, cells_keep_their_stored_format) {
+    static const struct {
+        uint32_t srid;
+        const char *text, *cell;
+    } cases[] = {
+        {0, "POINT(1.5 -0.1)", "6aaaaaaaaaaaaaaaaaabe82828282800"},
+        {0, "POINT(-1e300 1e12)", "a01003e203cdd2259d1d555540441500"},
+        {0, "LINESTRING(-1 -1,2 1)", "3ffffffffffffffffff0000000000016"},
+        {4326, "LINESTRING(10 48.1,20 49)", "c0000000000000000800000000000018"},
+        {4326, "POINT(180 0)", "00000000000000000000000000000000"},
+        {0, "LINESTRING(0 0,1e10 0)", "00000000000000000000000000000000"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        struct geometry geometry;
+        char digits[2 * CELL_BYTES + 1] = {0};
+        cr_assert(geometry_read_wkt(&work, slice_of_text(cases[i].text), &geometry));
+        const struct cell cell = cell_of(&work, geometry_encode(&work, &geometry, cases[i].srid));
+        hex_encode(slice_of(cell.bytes, CELL_BYTES), HEX_LOWER, digits);
+        cr_assert_str_eq(digits, cases[i].cell);
+    }
 }
