@@ -9,7 +9,7 @@
  *   (OVERFLOW-1) The parts are read in the same view as their stub. The read uses the same snapshot
  *       or lock, and ignores what the transaction has written since the stub was requested.
  *   (OVERFLOW-2) To bound memory, a scan has one part in flight and one long row in memory. It
- *       fetches only the values that the program reads.
+ *       fetches only the parts that the program reads.
  *   (OVERFLOW-3) If the program's parameters are too long for a message, the shards return all rows
  *       unprocessed, and the SQL daemon runs the program.
  *   (OVERFLOW-4) The parts are in the bucket of their stub, which may move while they are read. So
@@ -29,6 +29,7 @@ struct overflow {
     struct arena *arena; /* It is reset before the next row. */
     struct stub stub;
     struct slice key, row;
+    struct program_run *run; /* NULL if the scan has no program. */
     uint32_t bucket;
 };
 
@@ -163,7 +164,8 @@ static enum status overflow_fetch(struct overflow *overflow) {
     while (status == STATUS_OK && stub_next_part(&overflow->stub, &part)) {
         const struct slice hole = stub_part_place(table->layout, overflow->row, &part);
         const struct arena_mark mark = arena_mark(overflow->arena);
-        if (hole.size > 0) status = part_fetch(overflow, &part, hole);
+        if (hole.size > 0 && stub_part_is_read(&overflow->stub, &part, overflow->run))
+            status = part_fetch(overflow, &part, hole);
         arena_release(overflow->arena, &mark);
     }
     return status;
@@ -178,13 +180,10 @@ static enum status overflow_run(struct overflow *overflow) {
     const struct scan *scan = overflow->part->scan;
     const struct scan_program *own_program = &scan->own_program;
     struct buffer output = buffer_of(overflow->arena);
-    struct program_run *run;
+    struct program_run *run = overflow->run;
     bool accepts;
-    enum status status = program_start(own_program->program, own_program->values,
-                                       own_program->value_count, overflow->arena, &run);
-    if (status != STATUS_OK) return status;
     program_work(run)->waiter = overflow->txn->waiter;
-    status = program_accepts(run, overflow->row, &accepts);
+    enum status status = program_accepts(run, overflow->row, &accepts);
     if (status != STATUS_OK || !accepts) return status == STATUS_OK ? STATUS_END : status;
     if (program_has_groups(own_program->program)) {
         status = program_collect_alone(run, overflow->row);
@@ -209,8 +208,12 @@ enum status overflow_finish(struct scan_part *part, struct scan_row *row_io) {
      * because scan_close frees the row arena before the statement ends. */
     if (scan->row_arena.used_bytes == 0) scan->row_arena.source = scan->arena->source;
     enum status status = scan_program_open(scan);
+    const struct scan_program *own_program = &scan->own_program;
+    if (status == STATUS_OK && own_program->program != NULL)
+        status = program_start(own_program->program, own_program->values, own_program->value_count,
+                               overflow.arena, &overflow.run);
     if (status == STATUS_OK && is_stub) status = overflow_fetch(&overflow);
-    if (status == STATUS_OK && scan->own_program.program != NULL) status = overflow_run(&overflow);
+    if (status == STATUS_OK && overflow.run != NULL) status = overflow_run(&overflow);
     arena_close(&scan->input_arena);
     row_io->bytes = overflow.row;
     return status;

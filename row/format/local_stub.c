@@ -147,17 +147,15 @@ bool local_stub_has_cut(const struct stub *stub, const struct row_layout *layout
     return false;
 }
 
-uint64_t local_stub_cuts_used(const struct stub *stub, const struct program *program,
+uint64_t local_stub_cuts_used(const struct stub *stub, const struct program_run *run,
                               enum program_section section) {
-    const struct row_layout *layout = program_input_layout(program);
-    if (section == SECTION_OUTPUT && program_output_layout(program) == layout)
+    const struct program *program = program_of_run(run);
+    if (section == SECTION_OUTPUT &&
+        program_output_layout(program) == program_input_layout(program))
         return LOCAL_CUTS_ALL;
     uint64_t cuts = 0;
-    for (uint32_t i = 0; i < stub->cut_count; i++) {
-        const uint32_t column = layout->slot_columns[stub_cut_at(stub, i).slot];
-        if (column != ROW_NO_COLUMN && program_uses_value(program, section, column))
-            cuts |= local_cut_bit(i);
-    }
+    for (uint32_t i = 0; i < stub->cut_count; i++)
+        if (stub_cut_is_read(stub, i, run, section)) cuts |= local_cut_bit(i);
     return cuts;
 }
 
@@ -187,6 +185,7 @@ struct slice local_stub_fill(const struct stub *stub, const struct row_layout *l
     const struct slice row = row_resize(layout, stub->row, &filled, out);
     const struct row_parts opened = row_open(layout, row.data);
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); parts++) {
+        if (parts->size == 0) continue;
         const struct slice value =
             variable_bytes(&opened, stub_cut_at(stub, part.cut - 1).variable);
         memcpy((uint8_t *)(uintptr_t)value.data + part.offset, stub_part_bytes(*parts).data,

@@ -32,15 +32,16 @@ struct slice local_stub_of_row(const struct stub_options *options, size_t key_si
 void local_stub_set_tag(const struct stub *stub, uint32_t place, uint64_t tag);
 
 bool local_stub_has_cut(const struct stub *stub, const struct row_layout *layout, uint32_t column);
-/* Returns the cuts whose values a section of the program uses. */
-uint64_t local_stub_cuts_used(const struct stub *stub, const struct program *program,
+/* Returns the cuts of which a section of the run's program reads any byte. */
+uint64_t local_stub_cuts_used(const struct stub *stub, const struct program_run *run,
                               enum program_section section);
 /* Returns the bytes that the parts of these cuts hold. */
 size_t local_stub_cut_bytes(const struct stub *stub, uint64_t cuts);
 /* Works like stub_next_part, for the parts of these cuts. */
 bool local_stub_next_part(const struct stub *stub, uint64_t cuts, struct stub_part *part_io);
 /* Appends the row with the complete values of `cuts`. It is a stub if other cuts remain. `parts`
- * has their stored parts, which must have the right sizes, in the order of local_stub_next_part. */
+ * has their stored parts, which must have the right sizes, in the order of local_stub_next_part.
+ * An empty slice in place of a part leaves its bytes undefined. */
 struct slice local_stub_fill(const struct stub *stub, const struct row_layout *layout,
                              uint64_t cuts, const struct slice *parts, struct buffer *out);
 

@@ -227,13 +227,38 @@ enum status stub_verify(const struct row_layout *layout, struct slice bytes) {
     return STATUS_OK;
 }
 
-bool stub_lacks_used_value(struct slice bytes, const struct program *program,
+/* Describes the bytes that a cut has removed. Returns false if its column has been dropped. */
+static bool cut_bytes(const struct stub *stub, uint32_t place, const struct program_run *run,
+                      struct program_bytes *out) {
+    const struct row_layout *layout = program_input_layout(program_of_run(run));
+    const uint32_t column = cut_column(layout, stub, place), size = stub_cut_at(stub, place).size;
+    if (column == ROW_NO_COLUMN) return false;
+    const struct value kept = row_value(layout, stub->row, column, NULL);
+    *out = (struct program_bytes){column, size, value_slice(&kept), kept.size, size - kept.size};
+    return true;
+}
+
+bool stub_cut_is_read(const struct stub *stub, uint32_t place, const struct program_run *run,
+                      enum program_section section) {
+    struct program_bytes bytes;
+    return cut_bytes(stub, place, run, &bytes) && program_reads_bytes(run, section, &bytes);
+}
+
+bool stub_part_is_read(const struct stub *stub, const struct stub_part *part,
+                       const struct program_run *run) {
+    struct program_bytes bytes;
+    if (run == NULL || !cut_bytes(stub, part->cut - 1, run, &bytes)) return true;
+    bytes.offset = part->offset;
+    bytes.size = part->size;
+    return program_reads_bytes(run, SECTION_FILTER, &bytes) ||
+           program_reads_bytes(run, SECTION_OUTPUT, &bytes);
+}
+
+bool stub_lacks_used_value(struct slice bytes, const struct program_run *run,
                            enum program_section section) {
     const struct stub stub = stub_open(bytes);
-    for (uint32_t i = 0; i < stub.cut_count; i++) {
-        uint32_t column = cut_column(program_input_layout(program), &stub, i);
-        if (column != ROW_NO_COLUMN && program_uses_value(program, section, column)) return true;
-    }
+    for (uint32_t i = 0; i < stub.cut_count; i++)
+        if (stub_cut_is_read(&stub, i, run, section)) return true;
     return false;
 }
 

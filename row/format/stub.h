@@ -140,11 +140,13 @@ MUST_USE enum status stub_verify_stored(const struct row_layout *layout, struct 
 /* Splits the bytes of a stub (the stored form of a long row) into the row with its truncated values
  * and the fields of the trailer that describes them. */
 struct stub stub_open(struct slice bytes);
-/* Returns whether a section of a pushed-down program uses a value that is truncated in this stub
- * (the stored form of a long row). Running the section on the stub could then give a wrong result.
- */
-bool stub_lacks_used_value(struct slice stub, const struct program *program,
+/* Returns whether a section of a pushed-down program reads bytes that this stub (the stored form of
+ * a long row) has cut off. Running the section on the stub could then give a wrong result. */
+bool stub_lacks_used_value(struct slice stub, const struct program_run *run,
                            enum program_section section);
+/* Does the same for the cut at one place of the stub's list. */
+bool stub_cut_is_read(const struct stub *stub, uint32_t place, const struct program_run *run,
+                      enum program_section section);
 /* stub_expand starts to rebuild a long row from its stub, in which the long values are truncated.
  * It reserves the full size for each such value that the pushed-down `program` reads, or for all of
  * them if `program` is NULL. The caller then copies the stored chunks (parts) into that space
@@ -165,6 +167,10 @@ struct stub_part {
 /* Advances *part_io to the next part (stored chunk) of the long values that are truncated in the
  * stub. Start with a zeroed struct. Returns false after the last part. */
 bool stub_next_part(const struct stub *stub, struct stub_part *part_io);
+/* Returns whether the filter or the outputs of a run read any byte of the part. Without a run, all
+ * parts count as read. The others may stay undefined in a row that only the run sees. */
+bool stub_part_is_read(const struct stub *stub, const struct stub_part *part,
+                       const struct program_run *run);
 /* Appends the key under which a part (one chunk of a row's long value) is stored. `row_key` is the
  * primary key of that row. */
 void stub_part_key(const struct stub *stub, struct slice row_key, const struct stub_part *part,

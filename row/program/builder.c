@@ -135,7 +135,7 @@ program_operand program_emit_like(struct program_builder *builder, program_opera
 
 program_operand program_emit_text(struct program_builder *builder,
                                   const struct program_text *text) {
-    CHECK(text->op >= PROGRAM_LEFT && text->op <= PROGRAM_UPPER);
+    CHECK((text->op >= PROGRAM_LEFT && text->op <= PROGRAM_UPPER) || text->op == PROGRAM_LENGTH);
     note_operand(builder, text->b);
     note_operand(builder, text->d);
     return emit_result(builder, (struct program_code){.op = (uint8_t)text->op,

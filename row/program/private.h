@@ -135,6 +135,14 @@ MUST_USE enum status program_encode_output(struct program_run *run, struct slice
 struct program_operands {
     const struct value *a, *b, *d; /* `b` and `d` are NULL if the instruction lacks them. */
 };
+struct byte_range {
+    uint64_t from, to;
+};
+/* Returns the bytes that an instruction may read of a string `a` that has `size` bytes and begins
+ * with `head`. A further operand that is not known yet must be the SQL value NULL. */
+struct byte_range program_text_range(const struct program_code *code,
+                                     const struct program_operands *operands, uint32_t size,
+                                     struct slice head);
 /* Executes one instruction other than a jump. */
 MUST_USE enum status program_execute(struct program_run *run, const struct program_code *code,
                                      const struct program_operands *operands, struct value *dst);

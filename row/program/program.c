@@ -150,6 +150,7 @@ static bool code_legal(const struct program *program, uint32_t place,
                (code->d == OPERAND_NONE || operand_legal(program, code->d));
     case PROGRAM_DISTANCE:
         return a_legal && b_legal && dst_legal(program, code) && operand_legal(program, code->d);
+    case PROGRAM_LENGTH:
     case PROGRAM_LOWER:
     case PROGRAM_UPPER: return a_legal && dst_legal(program, code) && collation_legal(code->c);
     case PROGRAM_CAST: return a_legal && dst_legal(program, code) && code->d < program->type_count;
@@ -399,14 +400,50 @@ static bool lists_use_value(const struct program *program, program_operand opera
     return program->output == program->input;
 }
 
+static bool results_use_value(const struct program *program, enum program_section section,
+                              uint32_t column) {
+    if (section == SECTION_FILTER) return program->filter == operand_column(column);
+    return section == SECTION_OUTPUT && lists_use_value(program, operand_column(column));
+}
+
 bool program_uses_value(const struct program *program, enum program_section section,
                         uint32_t column) {
     const struct program_section_range range = program->sections[section];
     for (uint32_t i = range.start; i < range.end; i++)
         if (code_uses_value(&program->code[i], column)) return true;
-    if (section == SECTION_FILTER) return program->filter == operand_column(column);
-    return section == SECTION_OUTPUT && lists_use_value(program, operand_column(column));
+    return results_use_value(program, section, column);
 }
+
+/* Works like program_reads_bytes for an instruction that uses the value. */
+static bool code_reads_bytes(const struct program_run *run, const struct program_code *code,
+                             const struct program_bytes *bytes) {
+    const program_operand operand = operand_column(bytes->column);
+    if (code->a != operand || code->b == operand || code->d == operand ||
+        run->program->input->columns[bytes->column].read != READ_STRING)
+        return true;
+    const struct value unknown = value_null();
+    struct program_operands operands = {0};
+    if (program_code_has_b(code))
+        operands.b = code->b / OPERAND_PARAM == 1 ? &run->params[code->b & 0x3fff] : &unknown;
+    if (program_code_has_d(code))
+        operands.d = code->d / OPERAND_PARAM == 1 ? &run->params[code->d & 0x3fff] : &unknown;
+    const struct byte_range read =
+        program_text_range(code, &operands, bytes->value_size, bytes->head);
+    return MAX(read.from, (uint64_t)bytes->offset) <
+           MIN(read.to, (uint64_t)bytes->offset + bytes->size);
+}
+
+bool program_reads_bytes(const struct program_run *run, enum program_section section,
+                         const struct program_bytes *bytes) {
+    const struct program *program = run->program;
+    const struct program_section_range range = program->sections[section];
+    for (const struct program_code *code = program->code + range.start;
+         code < program->code + range.end; code++)
+        if (code_uses_value(code, bytes->column) && code_reads_bytes(run, code, bytes)) return true;
+    return results_use_value(program, section, bytes->column);
+}
+
+const struct program *program_of_run(const struct program_run *run) { return run->program; }
 
 /* As in code_uses_value, a field that only looks like a column gives the safe answer. */
 static bool is_other_column(program_operand operand, const uint16_t *columns, uint32_t count) {

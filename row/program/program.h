@@ -96,12 +96,13 @@ static inline program_operand operand_column(uint32_t index) {
     O(MONTH, 37)                                                                                   \
     O(DAY, 38)                                                                                     \
     O(DATE, 39)                                                                                    \
-    O(DISTANCE, 40) /* dst = DISTANCE(a, b, d); only from FORMAT_LEVEL_0_10 on */
+    O(DISTANCE, 40) /* dst = DISTANCE(a, b, d); only from FORMAT_LEVEL_0_10 on */                  \
+    O(LENGTH, 41)   /* dst = CHAR_LENGTH(a) in c; only from FORMAT_LEVEL_0_12 on */
 
 #define PROGRAM_OP_ENUM(name, number) PROGRAM_##name = (number),
 enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
-#define PROGRAM_OP_COUNT 41
+#define PROGRAM_OP_COUNT 42
 
 /* The sections of a pushed-down program. Each has its own range of instructions and runs
  * separately. */
@@ -170,8 +171,8 @@ program_operand program_emit_like(struct program_builder *builder, program_opera
                                   program_operand pattern, uint16_t collation, uint16_t escape);
 program_operand program_emit_in_bloom_filter(struct program_builder *builder, program_operand a,
                                              program_operand bloom_filter, uint16_t collation);
-/* A call of LEFT, RIGHT, SUBSTRING, LOWER or UPPER on the string `a`. `b` and `d` are the further
- * arguments, or OPERAND_NONE where the call has none. */
+/* A call of LEFT, RIGHT, SUBSTRING, LOWER, UPPER or LENGTH on the string `a`. `b` and `d` are the
+ * further arguments, or OPERAND_NONE where the call has none. */
 struct program_text {
     enum program_op op;
     program_operand a, b, d;
@@ -289,6 +290,18 @@ struct work_budget *program_work(struct program_run *run);
 /* Returns the number of warnings so far, such as divisions by zero and truncating casts, and stores
  * the status of the first one in *first_out. */
 uint32_t program_warnings(const struct program_run *run, enum status *first_out);
+
+/* A range of bytes in the long value of a column. */
+struct program_bytes {
+    uint32_t column, value_size;
+    struct slice head; /* the first bytes of the value, which are known already */
+    uint32_t offset, size;
+};
+/* Returns whether a section may read any of these bytes with the run's present parameters. If it
+ * reads none after the head, it gives the same results on a stub as on the complete row. */
+bool program_reads_bytes(const struct program_run *run, enum program_section section,
+                         const struct program_bytes *bytes);
+const struct program *program_of_run(const struct program_run *run);
 
 /* Evaluates the filter on a row. Returns OUT_OF_RANGE for an arithmetic overflow, which is
  * ER_DATA_OUT_OF_RANGE (1690), INVALID for values that cannot be compared, and NO_DISTANCE. */

@@ -8,10 +8,13 @@
  * status of the first. In a strict assignment, a warning is an error.
  *
  *   (PROGRAM-RUN-1) An instruction charges a string to the work budget before it reads the string.
- *       Most instructions charge the whole string. Comparisons, LIKE and LEFT may need only a
- *       little of it, so they charge for the part that they read.
+ *       Most instructions charge the whole string. Comparisons, LIKE, LENGTH and the substrings may
+ *       need only a little of it, so they charge for the part that they read.
+ *   (PROGRAM-RUN-2) No instruction reads a byte outside its program_text_range, so the other bytes
+ *       of a long value may be undefined. LENGTH takes the size of a cut value from its stub.
  */
 #include "base/yielding_copy.h"
+#include "row/format/stub.h"
 #include "row/program/bloom_filter.h"
 #include "row/program/private.h"
 #include "row/text/collation.h"
@@ -229,52 +232,120 @@ static bool number_of(const struct value *value, int64_t *out) {
     return true;
 }
 
+#define PIECE_BYTES    16384 /* A fiber can yield between the pieces of a long string. */
+#define CHAR_BYTES_MAX 4
+
+struct text {
+    struct slice bytes;
+    const struct charset *charset;
+    struct waiter *waiter;
+};
+
+static bool has_long_chars(const struct charset *charset) {
+    return charset->bytes_per_char_max > 1 || charset_is_recoded(charset->id);
+}
+
+static int64_t text_length(const struct text *text) {
+    if (!has_long_chars(text->charset)) return (int64_t)text->bytes.size;
+    size_t length = 0;
+    for (size_t at = 0; at < text->bytes.size;) {
+        const struct slice piece = charset_piece(text->charset->id, text->bytes, at, PIECE_BYTES);
+        length += charset_length(text->charset->id, piece);
+        waiter_count(text->waiter, piece.size);
+        at += piece.size;
+    }
+    return (int64_t)length;
+}
+
+/* Returns the offset that lies `chars` characters after `at`, or the end of the text. */
+static size_t text_skip(const struct text *text, size_t at, uint64_t chars) {
+    const uint64_t step = has_long_chars(text->charset) ? PIECE_BYTES : UINT32_MAX;
+    for (; chars > 0 && at < text->bytes.size; chars -= MIN(chars, step)) {
+        const struct slice rest = slice_part(text->bytes, at, text->bytes.size);
+        at += charset_offset(text->charset->id, rest, (size_t)MIN(chars, step));
+        if (chars > step) waiter_count(text->waiter, PIECE_BYTES);
+    }
+    return at;
+}
+
 /* Returns up to `count` characters, starting at the 1-based position `place`. A position below 1
  * gives the empty string. */
-static struct slice part_from(uint8_t charset, struct slice text, int64_t place, int64_t count) {
+static struct slice part_from(const struct text *text, int64_t place, int64_t count) {
     if (place <= 0 || count <= 0) return SLICE_EMPTY;
-    size_t from = charset_offset(charset, text, (size_t)place - 1);
-    struct slice rest = slice_part(text, from, text.size);
-    rest.size = charset_offset(charset, rest, (size_t)count);
-    return rest;
+    const size_t from = text_skip(text, 0, (uint64_t)place - 1);
+    return slice_part(text->bytes, from, text_skip(text, from, (uint64_t)count) - from);
 }
 
 /* Computes LEFT, RIGHT or SUBSTRING. `b` is the function's second argument, and `count` is the
  * third argument of SUBSTRING. */
-static struct slice part_by(uint8_t op, uint8_t charset, struct slice text, int64_t b,
-                            int64_t count) {
-    if (op == PROGRAM_LEFT) return part_from(charset, text, 1, b);
-    if (op == PROGRAM_SUBSTRING && b >= 0) return part_from(charset, text, b, count);
-    int64_t chars = (int64_t)charset_length(charset, text);
-    if (op == PROGRAM_SUBSTRING)
-        return part_from(charset, text, b < -chars ? 0 : chars + b + 1, count);
-    return part_from(charset, text, chars - MIN(MAX(b, INT64_C(0)), chars) + 1, count);
+static struct slice part_by(uint8_t op, const struct text *text, int64_t b, int64_t count) {
+    if (op == PROGRAM_LEFT) return part_from(text, 1, b);
+    if (op == PROGRAM_SUBSTRING && b >= 0) return part_from(text, b, count);
+    const int64_t chars = text_length(text);
+    if (op == PROGRAM_SUBSTRING) return part_from(text, b < -chars ? 0 : chars + b + 1, count);
+    return part_from(text, chars - MIN(MAX(b, INT64_C(0)), chars) + 1, count);
 }
 
-static struct value text_part(const struct program_code *code,
-                              const struct program_operands *operands, struct slice text) {
-    int64_t b, count = INT64_MAX;
-    bool is_known =
-        number_of(operands->b, &b) && (operands->d == NULL || number_of(operands->d, &count));
-    if (!is_known) return value_null();
-    uint16_t collation = known_collation(code);
-    uint8_t charset = collation_charset(collation)->id;
-    return value_of_string(part_by(code->op, charset, text, b, count), collation);
+/* Reads the numbers of LEFT, RIGHT or SUBSTRING. Returns false if one is NULL. */
+static bool part_numbers(const struct program_operands *operands, int64_t *b_out,
+                         int64_t *count_out) {
+    *count_out = INT64_MAX;
+    return number_of(operands->b, b_out) &&
+           (operands->d == NULL || number_of(operands->d, count_out));
 }
 
-#define CASE_PIECE_BYTES 16384
+/* Returns the bytes that decide the first `chars` characters of a string which begins with `head`.
+ */
+static struct byte_range prefix_range(const struct charset *charset, struct slice head,
+                                      uint64_t chars) {
+    if (!has_long_chars(charset)) return (struct byte_range){0, chars};
+    const size_t end = chars < head.size ? charset_offset(charset->id, head, chars) : head.size;
+    const bool is_exact = end < head.size && (head.data[end] & 0xc0) != 0x80;
+    return (struct byte_range){0, is_exact ? end + 1 : chars * CHAR_BYTES_MAX};
+}
+
+/* Returns whether a LIKE pattern is short, and has % at most at its end. */
+static bool is_prefix_pattern(const struct value *pattern) {
+    if (pattern->kind != VALUE_STRING || pattern->size > COLLATION_BYTES_SHORT) return false;
+    size_t size = pattern->size;
+    while (size > 0 && pattern->bytes[size - 1] == '%') size--;
+    return size == 0 || memchr(pattern->bytes, '%', size) == NULL;
+}
+
+struct byte_range program_text_range(const struct program_code *code,
+                                     const struct program_operands *operands, uint32_t size,
+                                     struct slice head) {
+    const struct byte_range all = {0, size};
+    const bool is_part = code->op >= PROGRAM_LEFT && code->op <= PROGRAM_SUBSTRING;
+    if (!is_part && code->op != PROGRAM_LENGTH && code->op != PROGRAM_LIKE) return all;
+    const struct charset *charset = collation_charset(known_collation(code));
+    int64_t b, count;
+    if (code->op == PROGRAM_LENGTH) return has_long_chars(charset) ? all : (struct byte_range){0};
+    if (code->op == PROGRAM_LIKE) /* One more character shows whether the text ends there. */
+        return is_prefix_pattern(operands->b) ? prefix_range(charset, head, operands->b->size + 1)
+                                              : all;
+    if (!part_numbers(operands, &b, &count)) return all;
+    const uint64_t place = (uint64_t)MIN(MAX(b, INT64_C(0)), (int64_t)size);
+    if (code->op == PROGRAM_LEFT) return prefix_range(charset, head, place);
+    if (code->op == PROGRAM_RIGHT || b < 0) { /* The result depends on where the value ends. */
+        const uint64_t last = code->op == PROGRAM_RIGHT ? place : MIN(0 - (uint64_t)b, all.to);
+        return (struct byte_range){has_long_chars(charset) ? 0 : size - last, size};
+    }
+    const uint64_t end = place + (uint64_t)MIN(MAX(count, INT64_C(0)), (int64_t)size);
+    if (has_long_chars(charset)) return prefix_range(charset, head, end);
+    return (struct byte_range){place - (place > 0), end};
+}
 
 /* Converts a string to upper or lower case. A long string is converted in pieces, so that a fiber
  * can yield between them. */
 static struct slice in_case(struct program_run *run, uint16_t collation, struct slice text,
                             enum letter_case to) {
-    if (text.size <= CASE_PIECE_BYTES)
-        return collation_change_case(collation, text, to, run->scratch);
+    if (text.size <= PIECE_BYTES) return collation_change_case(collation, text, to, run->scratch);
     struct buffer changed = buffer_of(run->scratch);
     uint8_t charset = collation_charset(collation)->id;
     buffer_reserve(&changed, text.size);
     for (size_t at = 0; at < text.size;) {
-        const struct slice piece = charset_piece(charset, text, at, CASE_PIECE_BYTES);
+        const struct slice piece = charset_piece(charset, text, at, PIECE_BYTES);
         yielding_append(run->work_budget.waiter, &changed,
                         collation_change_case(collation, piece, to, run->scratch));
         waiter_count(run->work_budget.waiter, piece.size);
@@ -287,8 +358,15 @@ static struct value changed_text(struct program_run *run, const struct program_c
                                  const struct program_operands *operands) {
     const struct value *a = operands->a;
     if (a->kind != VALUE_STRING) return value_null();
-    if (code->op <= PROGRAM_SUBSTRING) return text_part(code, operands, value_slice(a));
-    uint16_t collation = known_collation(code);
+    const uint16_t collation = known_collation(code);
+    const struct text text = {value_slice(a), collation_charset(collation),
+                              run->work_budget.waiter};
+    int64_t b, count;
+    if (code->op == PROGRAM_LENGTH) return value_of_int(text_length(&text));
+    if (code->op <= PROGRAM_SUBSTRING)
+        return part_numbers(operands, &b, &count)
+                   ? value_of_string(part_by(code->op, &text, b, count), collation)
+                   : value_null();
     enum letter_case to = code->op == PROGRAM_UPPER ? LETTER_UPPER : LETTER_LOWER;
     return value_of_string(in_case(run, collation, value_slice(a), to), collation);
 }
@@ -323,8 +401,7 @@ static bool jumps(uint8_t op, const struct value *a) {
  * budget in advance (PROGRAM-RUN-1). It is 0 for instructions that do not read the bytes or that
  * charge as they read. */
 static uint64_t text_work(const struct program_code *code, const struct value *a,
-                          const struct value *b) {
-    int64_t chars;
+                          const struct program_operands *operands) {
     switch (code->op) {
     case PROGRAM_MOVE:
     case PROGRAM_IS_NULL:
@@ -334,17 +411,22 @@ static uint64_t text_work(const struct program_code *code, const struct value *a
     case PROGRAM_IN:
     case PROGRAM_LIKE: return 0;
     case PROGRAM_LEFT:
-        if (b == NULL || !number_of(b, &chars)) return 0;
-        return (uint64_t)MIN(MAX(chars, INT64_C(0)), (int64_t)a->size);
+    case PROGRAM_RIGHT:
+    case PROGRAM_SUBSTRING:
+    case PROGRAM_LENGTH: {
+        const struct byte_range read = program_text_range(code, operands, a->size, SLICE_EMPTY);
+        return MIN(read.to, (uint64_t)a->size) - read.from;
+    }
     case PROGRAM_DISTANCE: return distance_work(a);
     default: return a->size;
     }
 }
 
 static inline enum status charge_operand(struct program_run *run, const struct program_code *code,
-                                         const struct value *operand, const struct value *b) {
+                                         const struct value *operand,
+                                         const struct program_operands *operands) {
     if (program_value_work(operand) == 0) return STATUS_OK;
-    return program_spend(run, text_work(code, operand, b));
+    return program_spend(run, text_work(code, operand, operands));
 }
 
 enum status program_execute(struct program_run *run, const struct program_code *code,
@@ -356,7 +438,7 @@ enum status program_execute(struct program_run *run, const struct program_code *
         *dst = truth_of(is_true);
         return status;
     }
-    if (charge_operand(run, code, a, b) != STATUS_OK) return STATUS_BUSY;
+    if (charge_operand(run, code, a, operands) != STATUS_OK) return STATUS_BUSY;
     switch ((enum program_op)code->op) {
     case PROGRAM_AND:
     case PROGRAM_OR:
@@ -374,6 +456,7 @@ enum status program_execute(struct program_run *run, const struct program_code *
     case PROGRAM_LEFT:
     case PROGRAM_RIGHT:
     case PROGRAM_SUBSTRING:
+    case PROGRAM_LENGTH:
     case PROGRAM_LOWER:
     case PROGRAM_UPPER: *dst = changed_text(run, code, operands); return STATUS_OK;
     case PROGRAM_YEAR:
@@ -413,6 +496,16 @@ enum status program_execute(struct program_run *run, const struct program_code *
     UNREACHABLE();
 }
 
+/* Corrects the result of LENGTH if the stub has cut the column's value (PROGRAM-RUN-2). */
+static void length_of_cut(const struct program *program, struct slice row, uint32_t column,
+                          struct value *length_io) {
+    const struct stub stub = stub_open(row);
+    for (uint32_t i = 0; i < stub.cut_count; i++) {
+        const struct stub_cut cut = stub_cut_at(&stub, i);
+        if (cut.slot == program->input->columns[column].slot) *length_io = value_of_int(cut.size);
+    }
+}
+
 enum status program_run_section(struct program_run *run, enum program_section section,
                                 struct slice row) {
     const struct program *program = run->program;
@@ -448,6 +541,8 @@ enum status program_run_section(struct program_run *run, enum program_section se
                 program_code_has_b(code) ? program_operand_value(run, code->b, &places[1]) : NULL,
                 program_code_has_d(code) ? program_operand_value(run, code->d, &places[2]) : NULL};
             status = program_execute(run, code, &operands, &run->registers[code->dst]);
+            if (code->op == PROGRAM_LENGTH && code->a >= OPERAND_COLUMN && row_is_stub(row))
+                length_of_cut(program, row, code->a - OPERAND_COLUMN, &run->registers[code->dst]);
         }
     }
     return status;

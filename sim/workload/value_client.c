@@ -54,7 +54,11 @@ static bool read_run(struct sql_client_answer *answer) {
     static const char *const locks[] = {"", "", "", "FOR SHARE", "FOR UPDATE"};
     struct sql_client *client = answer->sql_client;
     const char *const wrong[] = {
-        "n > 7", "doc->'$[1]' <> m", "LENGTH(body) <> 32 + n % 4 * 4480",
+        "n > 7",
+        "doc->'$[1]' <> m",
+        "LENGTH(body) <> 32 + n % 4 * 4480",
+        "SUBSTRING(body, 8961, 32) NOT IN ('', LEFT(body, 32))",
+        "RIGHT(body, 32) <> LEFT(body, 32)",
         arena_printf(&client->arena, "body <> " BODY("n") " OR doc <> " DOCUMENT("m"))};
     const uint32_t index = draw(client, ARRAY_COUNT(indexes));
     const char *rows = index < 2 ? rows_draw(client) : index == 2 ? "views >= 0" : "body > ''";

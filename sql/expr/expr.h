@@ -404,6 +404,7 @@ struct expr_program {
     const uint64_t *joined;
     struct arena *arena;
     struct expr_guards *guards; /* receives guarded operations; if NULL, all of them are pushed */
+    uint8_t format_level;       /* The program gets no instruction of a higher level. */
 };
 /* Compiles an expression into the program that a shard runs on each row. Subexpressions that are
  * constant during one execution become the program's parameters. Returns STATUS_UNSUPPORTED if any

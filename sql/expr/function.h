@@ -164,6 +164,8 @@ bool expr_is_call_with(const struct expr *expr, enum function_flag flag);
 static inline bool function_is_distance(const struct function *function) {
     return function->class == FUNCTION_SCALAR && function->kind == PROGRAM_DISTANCE;
 }
+/* The variants of the functions whose `kind` is PROGRAM_LENGTH. */
+enum length_unit { LENGTH_IN_BYTES, LENGTH_IN_CHARS };
 /* Returns the first call of DISTANCE in the expression, or NULL. */
 struct expr *expr_find_distance(struct expr *expr);
 /* Returns the function's name in lower case, as some MySQL messages show it. */

@@ -495,14 +495,23 @@ static enum status emit_case(const struct expr *expr, struct expr_program *progr
     return status;
 }
 
-/* Compiles a string function such as LEFT or UPPER. The input's type must be short, because a shard
- * cannot yield within a row. LEFT reads only a prefix, so there only the result must be short. */
+/* Compiles a string function such as LEFT or UPPER. A change of case needs a short type, because it
+ * always reads the whole string, and a shard cannot yield within a row. */
 static enum status emit_text(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
-    const struct expr *read = expr->function->kind == PROGRAM_LEFT ? expr : expr->args[0];
-    bool is_text = column_kind_is_string(expr->args[0]->type.kind) && expr->arg_count <= 3;
-    if (!is_text || column_type_bytes_max(&read->type) > TEXT_BYTES_SHORT)
+    const enum program_op op = (enum program_op)expr->function->kind;
+    const struct column_type *type = &expr->args[0]->type;
+    const bool changes_case = op == PROGRAM_LOWER || op == PROGRAM_UPPER;
+    if (!column_kind_is_string(type->kind) || expr->arg_count > 3 ||
+        (changes_case && column_type_bytes_max(type) > TEXT_BYTES_SHORT))
         return STATUS_UNSUPPORTED;
+    uint16_t collation = op == PROGRAM_LENGTH ? expr->collation : expr->type.collation;
+    if (op == PROGRAM_LENGTH && program->format_level < FORMAT_LEVEL_0_12)
+        return STATUS_UNSUPPORTED;
+    if (op == PROGRAM_LENGTH && expr->function->variant == LENGTH_IN_BYTES) {
+        if (charset_is_recoded(collation_charset(collation)->id)) return STATUS_UNSUPPORTED;
+        collation = COLLATION_BINARY;
+    }
     program_operand operands[3] = {OPERAND_NONE, OPERAND_NONE, OPERAND_NONE};
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         bool is_read = i == 0 || column_kind_is_integer(expr->args[i]->type.kind);
@@ -510,8 +519,7 @@ static enum status emit_text(const struct expr *expr, struct expr_program *progr
             is_read ? emit(expr->args[i], program, &operands[i]) : STATUS_UNSUPPORTED;
         if (status != STATUS_OK) return status;
     }
-    const struct program_text text = {(enum program_op)expr->function->kind, operands[0],
-                                      operands[1], operands[2], expr->type.collation};
+    const struct program_text text = {op, operands[0], operands[1], operands[2], collation};
     *operand_out = program_emit_text(program->builder, &text);
     return STATUS_OK;
 }
@@ -545,8 +553,10 @@ static enum status emit_call(const struct expr *expr, struct expr_program *progr
     bool is_known = expr->function->class == FUNCTION_SCALAR && expr->function->kind != 0;
     if (!is_known) return STATUS_UNSUPPORTED;
     if (function_is_distance(expr->function)) return emit_distance(expr, program, operand_out);
-    return expr->function->kind >= PROGRAM_YEAR ? emit_date_part(expr, program, operand_out)
-                                                : emit_text(expr, program, operand_out);
+    const bool is_date_part =
+        expr->function->kind >= PROGRAM_YEAR && expr->function->kind <= PROGRAM_DATE;
+    return is_date_part ? emit_date_part(expr, program, operand_out)
+                        : emit_text(expr, program, operand_out);
 }
 
 static enum status emit_operation(const struct expr *expr, struct expr_program *program,

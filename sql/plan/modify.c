@@ -130,8 +130,11 @@ static enum status change_program(struct planner *planner, const struct bound_mo
     }
     struct program_builder builder;
     program_builder_open(&builder, planner->arena, table->base->layout->column_count);
-    struct expr_program program = {
-        .builder = &builder, .table = table, .filled = planner->filled, .arena = planner->arena};
+    struct expr_program program = {.builder = &builder,
+                                   .table = table,
+                                   .filled = planner->filled,
+                                   .arena = planner->arena,
+                                   .format_level = planner->input->format_level};
     plan_emit_filter(&program, &(struct plan_scan){.pushed = pushed, .pushed_count = pushed_count});
     enum status status = emit_assignments(&program, &bound->targets[0]);
     if (status != STATUS_OK) return status;

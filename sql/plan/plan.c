@@ -858,6 +858,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
         if (status == STATUS_OK) plan_prune(&planner, plan->query);
         if (status == STATUS_OK) plan_push_joins(&planner, plan->query);
         if (status == STATUS_OK) plan_prune_vectors(&planner, plan->query);
+        if (status == STATUS_OK) plan_prune_long_values(&planner, plan->query);
         if (status == STATUS_OK) mark_whole_statement(&planner, plan->query->root);
         if (status == STATUS_OK) plan->bundle = plan_bundle_scans(&planner, plan->query);
         break;

@@ -92,6 +92,7 @@ struct plan_loose_scan {
 };
 
 struct scan_goal;
+struct scan_push;
 struct plan_scan {
     const struct bound_table *bound;
     struct access_path *path;
@@ -130,6 +131,7 @@ struct plan_scan {
      * Their number, LIMIT plus OFFSET, is the program's last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
+    const struct scan_push *top; /* The sort of the rows, for compiling the program again. */
     /* The scan drives a join or a grouping that a LIMIT stops. Its
      * requests start small and grow (plan/presorted.c). */
     uint8_t is_streamed;
@@ -517,6 +519,7 @@ struct plan_input {
     struct plan_feedback feedback; /* zeroed unless the statement is planned again */
     /* The account may read all tables of the statement's views by itself (BARRIER-4). */
     bool reads_view_tables;
+    uint8_t format_level; /* The cluster's level, which limits the instructions of programs. */
 };
 /* Plans a bound statement. The plan is allocated in input->arena. Errors are reported in
  * input->diagnostics, for example ER_NOT_SUPPORTED_YET (1235) if no operator implements a

@@ -671,10 +671,13 @@ struct scan_push {
     uint32_t key_count;
     bool has_ordered_groups; /* the path returns the rows with equal `keys` one after the other */
     /* The sort keys of a top-N sort. order_exprs has the same keys as expressions over the table's
-     * columns. If `orders` is NULL, the shards return the first key's value, and do not sort. */
+     * columns. */
     const struct bound_order *orders;
     struct expr **order_exprs;
     uint32_t order_count;
+    /* Unless the shards group, they return these values after the scan's columns, in new slots. */
+    struct expr **values;
+    uint32_t value_count;
 };
 /* Compiles the scan's program again, including `push` unless that is NULL. Returns
  * STATUS_UNSUPPORTED, and leaves the scan unchanged, if the shards cannot run it. */
@@ -848,5 +851,7 @@ void plan_push_joins(struct planner *planner, const struct plan_query *query);
 void plan_prune(struct planner *planner, const struct plan_query *query);
 /* Replaces vectors by their distances in the scans (PRUNE-3). It follows plan_push_joins. */
 void plan_prune_vectors(struct planner *planner, const struct plan_query *query);
+/* Replaces long values by their lengths and substrings (PRUNE-4). It follows plan_prune_vectors. */
+void plan_prune_long_values(struct planner *planner, const struct plan_query *query);
 
 #endif

@@ -126,7 +126,8 @@ static bool compiles(struct planner *planner, const struct bound_table *table, s
                                    .table = table,
                                    .filled = planner->filled,
                                    .arena = planner->arena,
-                                   .guards = &planner->dependencies.guards};
+                                   .guards = &planner->dependencies.guards,
+                                   .format_level = planner->input->format_level};
     if (planner->joins_program != NULL) program.joined = planner->joins_program->joined;
     program_operand operand;
     return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large &&
@@ -477,12 +478,13 @@ static uint32_t output_of_column(const struct plan_scan *scan, const struct expr
     return UINT32_MAX;
 }
 
-/* Adds an output column for a sort key that is a computed number. */
+/* Adds an output column for a computed value or sort key. */
 static enum status emit_computed(struct planner *planner, struct plan_scan *scan,
                                  const struct expr *expr, struct expr_program *program,
                                  uint32_t *place_out) {
     program_operand operand;
-    struct column_type type = expr->type;
+    struct column_type type =
+        column_kind_is_string(expr->type.kind) ? computed_key_type(&expr->type) : expr->type;
     type.flags &= ~COLUMN_NOT_NULL;
     *place_out = scan->column_count;
     enum status status = expr_to_program(expr, program, &operand);
@@ -533,19 +535,22 @@ static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
     if (push != NULL && push->group != NULL) {
         return emit_groups(planner, scan, push, program);
     }
-    bool is_computed = push != NULL && has_computed(push);
-    if (is_computed && scan->column_count == 0) return STATUS_UNSUPPORTED;
-    if (is_computed) columns_with_room(planner, scan, push->order_count);
+    const uint32_t value_count = push == NULL ? 0 : push->value_count;
+    const bool is_computed = push != NULL && (value_count > 0 || has_computed(push));
+    if (is_computed && scan->column_count + value_count == 0) return STATUS_UNSUPPORTED;
+    if (is_computed) columns_with_room(planner, scan, value_count + push->order_count);
     if (!is_computed && program->joined == NULL && wants_all_columns(scan))
         columns_of_whole_rows(planner, scan);
-    else if (scan->column_count > 0)
+    else if (scan->column_count + value_count > 0)
         emit_outputs(scan, program);
     else
         emit_non_null_marker(scan, program->builder);
-    uint32_t place;
-    if (is_computed && push->orders == NULL)
-        return emit_computed(planner, scan, push->order_exprs[0], program, &place);
-    return push == NULL ? STATUS_OK : emit_top(planner, scan, push, program);
+    for (uint32_t i = 0, place; i < value_count; i++)
+        if (emit_computed(planner, scan, push->values[i], program, &place) != STATUS_OK)
+            return STATUS_UNSUPPORTED;
+    if (push == NULL || push->order_count == 0) return STATUS_OK;
+    scan->top = memcpy(arena_new(planner->arena, struct scan_push), push, sizeof *push);
+    return emit_top(planner, scan, push, program);
 }
 
 static void scan_set_output(struct planner *planner, struct plan_scan *scan,
@@ -567,7 +572,8 @@ static enum status scan_program(struct planner *planner, struct plan_scan *scan,
     struct expr_program program = {.builder = &builder,
                                    .table = scan->bound,
                                    .filled = planner->filled,
-                                   .arena = planner->arena};
+                                   .arena = planner->arena,
+                                   .format_level = planner->input->format_level};
     if (planner->joins_program != NULL) { /* The parameters of the joins come first. */
         program = *planner->joins_program;
         program.builder = &builder;

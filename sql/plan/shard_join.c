@@ -434,7 +434,8 @@ bool join_chain_compile(struct join_chain *chain, const struct scan_push *top) {
     chain->program = (struct expr_program){.table = plan->outer->scan->bound,
                                            .filled = planner->filled,
                                            .joined = chain->joined_slots,
-                                           .arena = planner->arena};
+                                           .arena = planner->arena,
+                                           .format_level = planner->input->format_level};
     planner->joins_program = &chain->program;
     bool is_pushed = true;
     for (uint32_t i = 0; i < plan->step_count && is_pushed; i++) is_pushed = step_compile(chain, i);

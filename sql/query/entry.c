@@ -411,6 +411,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
         .statistics_context = session,
         .counter = given->counter,
         .feedback = given->feedback,
+        .format_level = cluster_format_level(session_cluster(session)),
         .reads_view_tables = privilege_reads_view_tables(session, entry->bound),
         .rules_off = rules_off_of(session)};
     planning_values(session, query, &plan);

@@ -105,7 +105,7 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
 static bool change_passes_parts(const struct position_scan *scan, struct slice stub) {
     const struct run *run = scan->run;
     if (run->message->change.change_kind == CHANGE_DELETE) return PLANTED(LEAVE_COLD_PARTS);
-    return !stub_lacks_used_value(stub, scan->program, SECTION_ASSIGN) &&
+    return !stub_lacks_used_value(stub, scan->program_run, SECTION_ASSIGN) &&
            !shard_has_binlog(run->shard);
 }
 
@@ -113,9 +113,8 @@ static bool change_passes_parts(const struct position_scan *scan, struct slice s
  * parts may take a whole step, so the scan stops first if the budget is spent. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, const struct fragment_key *key,
                                        struct slice stub) {
-    const struct program *program = scan->program;
-    if (program != NULL && row_needs_fetch(stub) &&
-        stub_lacks_used_value(stub, program, SECTION_ASSIGN))
+    if (scan->program != NULL && row_needs_fetch(stub) &&
+        stub_lacks_used_value(stub, scan->program_run, SECTION_ASSIGN))
         return change_refuse(scan);
     if (scan->run->message->change.change_kind == CHANGE_DELETE &&
         fragment_has_cold_rows(scan->table->fragment) &&

@@ -7,6 +7,8 @@
  *       cached afterwards if a row would be in its place.
  *   (PARTICIPANT-FILL-3) A read of the past takes its parts from the files at its snapshot, because
  *       memory may have only their tombstones.
+ *   (PARTICIPANT-FILL-4) If only the program of a READ sees the filled row, the parts that it does
+ *       not read are left out. Their bytes are undefined (PROGRAM-RUN-2).
  */
 #include "storage/txn/participant_fill.h"
 
@@ -19,12 +21,21 @@
 
 struct part_source {
     const struct fragment *fragment;
-    uint64_t point; /* The snapshot of a read of the past, or 0. */
+    uint64_t point;                   /* The snapshot of a read of the past, or 0. */
+    const struct program_run *reader; /* The only reader of the filled row, or NULL. */
 };
 
-static struct part_source part_source_of(const struct position_scan *scan) {
-    return (struct part_source){scan->table->fragment,
-                                scan->view.is_past ? scan->view.snapshot : 0};
+/* PARTICIPANT-FILL-4. A caller that asks for all cuts may return the row as it is. */
+static const struct program_run *only_reader(const struct position_scan *scan, uint64_t cuts) {
+    const struct message *message = scan->run->message;
+    const bool is_plain_read =
+        message->header.kind == MESSAGE_READ && message->read.joins.size == 0;
+    return is_plain_read && cuts != LOCAL_CUTS_ALL ? scan->program_run : NULL;
+}
+
+static struct part_source part_source_of(const struct position_scan *scan, uint64_t cuts) {
+    return (struct part_source){scan->table->fragment, scan->view.is_past ? scan->view.snapshot : 0,
+                                only_reader(scan, cuts)};
 }
 
 static enum status part_read(struct part_source source, struct slice key, struct arena *arena,
@@ -42,7 +53,11 @@ static enum status parts_read(struct part_source source, struct slice row_key,
     struct buffer key = buffer_of(slices->arena);
     enum status result = STATUS_OK;
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); key.size = 0) {
-        struct slice stored;
+        struct slice stored = SLICE_EMPTY;
+        if (!stub_part_is_read(stub, &part, source.reader)) {
+            buffer_append(slices, slice_of(&stored, sizeof stored));
+            continue;
+        }
         stub_part_key(stub, row_key, &part, &key);
         const enum status status = part_read(source, buffer_slice(&key), key.arena, &stored);
         if (status == STATUS_DAMAGED) return status;
@@ -90,7 +105,7 @@ enum status fill_row(const struct fragment *fragment, struct slice key, uint64_t
 
 uint64_t fill_filter_cuts(const struct position_scan *scan, struct slice row) {
     const struct stub stub = stub_open(row);
-    return scan->has_filter ? local_stub_cuts_used(&stub, scan->program, SECTION_FILTER) : 0;
+    return scan->has_filter ? local_stub_cuts_used(&stub, scan->program_run, SECTION_FILTER) : 0;
 }
 
 uint64_t fill_accept_cuts(const struct position_scan *scan, struct slice row) {
@@ -99,10 +114,18 @@ uint64_t fill_accept_cuts(const struct position_scan *scan, struct slice row) {
     if (message->header.kind == MESSAGE_CHANGE)
         return message->change.change_kind == CHANGE_DELETE
                    ? LOCAL_CUTS_ALL
-                   : local_stub_cuts_used(&stub, scan->program, SECTION_ASSIGN);
+                   : local_stub_cuts_used(&stub, scan->program_run, SECTION_ASSIGN);
     if (scan->flags & READ_KEYS_ONLY) return 0;
     return scan->program == NULL ? LOCAL_CUTS_ALL
-                                 : local_stub_cuts_used(&stub, scan->program, SECTION_OUTPUT);
+                                 : local_stub_cuts_used(&stub, scan->program_run, SECTION_OUTPUT);
+}
+
+size_t fill_bytes(const struct position_scan *scan, struct slice row, uint64_t cuts) {
+    const struct stub stub = stub_open(row);
+    size_t bytes = 0;
+    for (struct stub_part part = {0}; cuts != 0 && local_stub_next_part(&stub, cuts, &part);)
+        if (stub_part_is_read(&stub, &part, only_reader(scan, cuts))) bytes += part.size;
+    return bytes;
 }
 
 /* PARTICIPANT-FILL-2. Loading a resident part marks it as used. */
@@ -113,6 +136,7 @@ static void parts_cache(const struct position_scan *scan, struct slice row_key,
     if (is_long && scan->lock_mode != LOCK_NONE) return;
     struct buffer bytes = buffer_of(scan->run->out->arena);
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); bytes.size = 0) {
+        if (!stub_part_is_read(stub, &part, only_reader(scan, cuts))) continue;
         stub_part_key(stub, row_key, &part, &bytes);
         const struct fragment_key key = fragment_key_of(buffer_slice(&bytes));
         if (is_long && (fragment_is_resident(fragment, &key) ||
@@ -157,12 +181,14 @@ enum scan_stop fill_scanned_row(struct position_scan *scan, struct slice key, ui
         run->job_rows != 0 ? run->job_rows : run->shard->store->options.step_rows;
     if (fill->work >= work_max && scan->has_progress) return SCAN_STOP_FULL;
     fill->bytes.size = 0;
-    const enum status status = fill_from(part_source_of(scan), key, cuts, &fill->bytes, row_io);
+    const size_t bytes = row_io->size + fill_bytes(scan, *row_io, cuts);
+    const enum status status =
+        fill_from(part_source_of(scan, cuts), key, cuts, &fill->bytes, row_io);
     if (status != STATUS_OK) return fill_failed(scan, key, status);
     fill->stub = stub.row.data;
     fill->cuts = cuts;
     fill->row = *row_io;
-    const uint32_t work = (uint32_t)(row_io->size / FILLED_BYTES_PER_WORK_ROW);
+    const uint32_t work = (uint32_t)(bytes / FILLED_BYTES_PER_WORK_ROW);
     fill->work += work;
     run->shard->participants->work_left -= MIN(run->shard->participants->work_left, work);
     if (scan->has_cold_rows) parts_cache(scan, key, &stub, cuts);
@@ -184,7 +210,7 @@ void fill_prefetch(struct position_scan *scan, struct slice key, struct slice ro
     struct arena scratch;
     arena_open(&scratch, store->options.source, 0);
     struct buffer slices = buffer_of(&scratch);
-    (void)parts_read(part_source_of(scan), key, &stub, cuts, &slices);
+    (void)parts_read(part_source_of(scan, cuts), key, &stub, cuts, &slices);
     arena_close(&scratch);
-    scan->fill.prefetched_bytes += (uint32_t)local_stub_cut_bytes(&stub, cuts);
+    scan->fill.prefetched_bytes += (uint32_t)fill_bytes(scan, row, cuts);
 }

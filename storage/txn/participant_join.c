@@ -299,7 +299,10 @@ static uint64_t outer_cuts(const struct participant_join *join, struct slice row
     uint64_t cuts = fill_accept_cuts(join->scan, row);
     for (uint32_t i = 0; i < stub.cut_count; i++) {
         const uint32_t column = layout->slot_columns[stub_cut_at(&stub, i).slot];
-        if (column != ROW_NO_COLUMN && pushed_join_uses_value(join->run, column))
+        /* The joins change the parameters, so the outputs may read any part of a value. */
+        if (column != ROW_NO_COLUMN &&
+            (pushed_join_uses_value(join->run, column) ||
+             program_uses_value(join->scan->program, SECTION_OUTPUT, column)))
             cuts |= local_cut_bit(i);
     }
     return cuts;

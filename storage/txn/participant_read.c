@@ -270,7 +270,7 @@ static enum status read_cut_group(struct position_scan *scan) {
 static bool read_needs_parts(const struct position_scan *scan, struct slice stub) {
     const struct read_answer *answer = scan->context;
     if (scan->program == NULL) return !answer->is_keys_only;
-    return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program, SECTION_OUTPUT);
+    return !answer->is_keys_only && stub_lacks_used_value(stub, scan->program_run, SECTION_OUTPUT);
 }
 
 /* Appends a row on which this shard cannot run the pushed-down program, because the program needs a
@@ -319,8 +319,7 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
 /* Returns the size of a row with the values that the read fills in. */
 static inline size_t read_row_bytes(const struct position_scan *scan, struct slice row) {
     if (!row_is_local_stub(row)) return row.size;
-    const struct stub stub = stub_open(row);
-    return row.size + local_stub_cut_bytes(&stub, fill_accept_cuts(scan, row));
+    return row.size + fill_bytes(scan, row, fill_accept_cuts(scan, row));
 }
 
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {

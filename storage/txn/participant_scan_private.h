@@ -29,7 +29,7 @@ static inline bool scan_takes_locks(const struct position_scan *scan) {
 /* Returns whether the filter needs a long value that is stored apart from the row. The row itself
  * (a stub) then has only a prefix of that value. */
 static inline bool scan_cannot_filter(const struct position_scan *scan, struct slice row) {
-    return row_is_stub(row) && stub_lacks_used_value(row, scan->program, SECTION_FILTER);
+    return row_is_stub(row) && stub_lacks_used_value(row, scan->program_run, SECTION_FILTER);
 }
 
 static inline bool scan_expiry_rejects(const struct position_scan *scan, struct slice row) {

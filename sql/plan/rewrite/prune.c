@@ -12,13 +12,20 @@
  *   (PRUNE-3) If the SQL daemon sorts by a DISTANCE, the scan returns that in place of the vector,
  *       even for rows that are rejected later. The column must therefore be a VECTOR(n), whose
  *       values cause no error, and must not belong to a view, which may hide rows.
+ *   (PRUNE-4) If the SQL daemon reads a BLOB or TEXT only through summaries, such as LENGTH, LEFT,
+ *       LIKE and IS NULL, the scan returns those in its place. A summary raises no condition, so
+ *       the shards may also compute it for rows that never reach it.
  */
 #include "base/grow.h"
+#include "row/format/local_stub.h"
 #include "sql/expr/function.h"
 #include "sql/expr/node.h"
 #include "sql/plan/shard_join_private.h"
 
 #define PRUNED_NODES_MAX 512 /* larger plans are not pruned, because this pass never yields */
+#define SUMMARIES_MAX    48
+/* The summaries of a value should not be much larger than it, so at most one may exceed this. */
+#define SUMMARY_BYTES_SHORT (16 * KIB)
 
 struct pruning {
     struct planner *planner;
@@ -101,6 +108,8 @@ static void note_apply(struct pruning *pruning, const struct plan_apply *apply) 
     note_exprs(pruning, subquery->comparisons, subquery->column_count);
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++)
         slots_set(pruning->read, subquery->outer_slots[i]);
+    note_exprs(pruning, apply->guards, apply->guard_count);
+    if (apply->reader != NULL) expr_slots(apply->reader, pruning->read);
     note_query(pruning, apply->plan);
 }
 
@@ -166,7 +175,8 @@ static struct pruning pruning_of(struct planner *planner, const struct plan_quer
 
 static bool scan_prune(struct pruning *pruning, struct plan_scan *scan,
                        const struct scan_push *push) {
-    if (scan->is_grouped || scan->is_top || scan->row_slot != UINT32_MAX) return false;
+    const bool sorts = push != NULL && push->order_count > 0;
+    if (scan->is_grouped || scan->is_top != sorts || scan->row_slot != UINT32_MAX) return false;
     struct plan_scan pruned = *scan;
     pruned.columns =
         arena_array(pruning->planner->arena, struct bound_column *, scan->column_count + 1);
@@ -176,11 +186,14 @@ static bool scan_prune(struct pruning *pruning, struct plan_scan *scan,
         if (column == NULL) continue;
         if (column->is_input || slots_have(pruning->read, column->slot))
             pruned.columns[pruned.column_count++] = column;
-        else
-            slots_set(pruning->dropped, column->slot);
     }
     if (pruned.column_count == scan->column_count) return false;
     if (plan_scan_push(pruning->planner, &pruned, push) != STATUS_OK) return false;
+    for (uint32_t i = 0; i < scan->column_count; i++) {
+        const struct bound_column *column = scan->columns[i];
+        if (column != NULL && !column->is_input && !slots_have(pruning->read, column->slot))
+            slots_set(pruning->dropped, column->slot);
+    }
     *scan = pruned;
     return true;
 }
@@ -210,32 +223,114 @@ void plan_prune(struct planner *planner, const struct plan_query *query) {
     for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
 }
 
-/* Returns the expression with `value` in each place of value->origin. */
-static struct expr *replaced(struct arena *arena, struct expr *expr, struct expr *value) {
-    if (expr_equal(expr, value->origin)) return value;
-    struct expr *copy = expr;
+/* ---- values that the shards compute in place of a column ---- */
+
+/* Placeholders stand for the values, to find out whether their columns have other readers. Each
+ * later becomes a slot, or else its `origin` again. */
+struct placeholders {
+    struct planner *planner;
+    struct expr *items[SUMMARIES_MAX];
+    uint32_t count;
+    /* If this is set, each summary of a column in the rows of this node gets a placeholder. */
+    const struct plan_node *rows;
+};
+
+static struct expr *placeholder_add(struct placeholders *all, const struct expr *origin) {
+    struct expr *value = expr_new(all->planner->arena, EXPR_CONSTANT, 0);
+    value->origin = origin;
+    return all->items[all->count++] = value;
+}
+
+static bool node_has_slot(const struct plan_node *node, uint32_t slot) {
+    for (uint32_t i = 0; i < node->slot_count; i++)
+        if (node->slots[i] == slot) return true;
+    return false;
+}
+
+static bool is_long_summary(const struct expr *expr) {
+    return column_type_bytes_max(&expr->type) > SUMMARY_BYTES_SHORT;
+}
+
+/* Returns whether the expression is a summary of its first argument (PRUNE-4). */
+static bool is_summary(struct planner *planner, struct expr *expr) {
+    const bool is_scalar = expr->kind == EXPR_CALL && expr->function->class == FUNCTION_SCALAR;
+    const uint16_t op = is_scalar ? expr->function->kind : 0;
+    if (expr->kind != EXPR_IS_NULL && expr->kind != EXPR_LIKE && op != PROGRAM_LENGTH &&
+        (op < PROGRAM_LEFT || op > PROGRAM_SUBSTRING))
+        return false;
+    const struct expr *column = expr->args[0];
+    if (column->kind != EXPR_COLUMN || column->table == NULL || column->table->kind != BOUND_BASE ||
+        !local_stub_may_cut(&column->type))
+        return false;
+    for (uint32_t i = 1; i < expr->arg_count; i++)
+        if (!plan_is_known_constant(expr->args[i]) ||
+            (expr->args[i]->arg_count > 0 && !plan_constant_is_quiet(planner, expr->args[i])))
+            return false;
+    return plan_is_computable(planner, column->table, expr);
+}
+
+/* Returns the placeholder for an expression, or NULL if it gets none. */
+static struct expr *placeholder_of(struct placeholders *all, struct expr *expr) {
+    if (expr->arg_count == 0) return NULL;
+    const struct expr *column = expr->args[0];
+    if (all->rows != NULL && (column->kind != EXPR_COLUMN || !local_stub_may_cut(&column->type) ||
+                              !node_has_slot(all->rows, column->slot)))
+        return NULL;
+    for (uint32_t i = 0; i < all->count; i++)
+        if (expr_equal(expr, all->items[i]->origin)) return all->items[i];
+    if (all->rows == NULL || all->count == SUMMARIES_MAX || !is_summary(all->planner, expr))
+        return NULL;
+    for (uint32_t i = 0; i < all->count && is_long_summary(expr); i++) {
+        const struct expr *other = all->items[i]->origin;
+        if (other->args[0]->slot == column->slot && is_long_summary(other)) return NULL;
+    }
+    return placeholder_add(all, expr);
+}
+
+/* Returns the expression with placeholders. It copies each node that it has to change. */
+static struct expr *replaced(struct placeholders *all, struct expr *expr) {
+    struct expr *copy = placeholder_of(all, expr);
+    if (copy != NULL) return copy;
+    copy = expr;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        struct expr *arg = replaced(arena, expr->args[i], value);
+        struct expr *arg = replaced(all, expr->args[i]);
         if (arg == expr->args[i]) continue;
-        if (copy == expr) copy = expr_copy(arena, expr);
+        if (copy == expr) copy = expr_copy(all->planner->arena, expr);
         copy->args[i] = arg;
     }
     return copy;
 }
 
+static struct expr **list_replaced(struct placeholders *all, struct expr **list, uint32_t count) {
+    return replaced(all, &(struct expr){.kind = EXPR_ROW, .args = list, .arg_count = count})->args;
+}
+
 /* Calls `replaced` on copies of the node's lists, which may belong to the bound statement. */
-static void node_replace(struct arena *arena, struct plan_node *node, struct expr *value) {
-    if (node->kind == PLAN_PROJECT) {
-        struct bound_item *items = arena_array(arena, struct bound_item, node->project.count);
-        for (uint32_t i = 0; i < node->project.count; i++) {
+static void node_replace(struct placeholders *all, struct plan_node *node) {
+    struct arena *arena = all->planner->arena;
+    if (node->kind == PLAN_PROJECT || node->kind == PLAN_DISTINCT) {
+        const uint32_t count = node->project.count + node->project.hidden_count;
+        struct bound_item *items = arena_array(arena, struct bound_item, count);
+        for (uint32_t i = 0; i < count; i++) {
             items[i] = node->project.items[i];
-            items[i].expr = replaced(arena, items[i].expr, value);
+            if (items[i].expr != NULL) items[i].expr = replaced(all, items[i].expr);
         }
         node->project.items = items;
     } else if (node->kind == PLAN_FILTER) {
-        struct expr all = {.args = node->filter.conditions,
-                           .arg_count = node->filter.condition_count};
-        node->filter.conditions = replaced(arena, &all, value)->args;
+        node->filter.conditions =
+            list_replaced(all, node->filter.conditions, node->filter.condition_count);
+    } else if (node->kind == PLAN_SCAN) {
+        node->scan->filter = list_replaced(all, node->scan->filter, node->scan->filter_count);
+    } else if (node->kind == PLAN_GROUP && node->group->partials == NULL) {
+        struct plan_group *group = node->group;
+        struct bound_aggregate *aggregates =
+            arena_array(arena, struct bound_aggregate, group->aggregate_count);
+        for (uint32_t i = 0; i < group->aggregate_count; i++) {
+            aggregates[i] = group->aggregates[i];
+            aggregates[i].args = list_replaced(all, aggregates[i].args, aggregates[i].arg_count);
+        }
+        group->aggregates = aggregates;
+        group->keys = list_replaced(all, group->keys, group->key_count);
     }
 }
 
@@ -273,14 +368,13 @@ static void vector_prune(struct planner *planner, const struct plan_query *query
         slots_are_read_by(planner, distance->args[2], node_slots(planner, source)) ||
         !plan_is_computable(planner, node->scan->bound, distance))
         return;
-    /* A placeholder stands for the distance, to find out whether the vector has other readers. */
-    struct expr *value = expr_new(planner->arena, EXPR_CONSTANT, 0);
-    value->origin = distance;
+    struct placeholders all = {.planner = planner};
+    struct expr *value = placeholder_add(&all, distance);
     for (struct plan_node *user = project; user != source; user = user->input)
-        node_replace(planner->arena, user, value);
+        node_replace(&all, user);
     struct pruning pruning = pruning_of(planner, query);
     *value = *distance;
-    const struct scan_push push = {.order_exprs = &distance, .order_count = 1};
+    const struct scan_push push = {.values = &distance, .value_count = 1};
     if (pruning.is_opaque || slots_have(pruning.read, vector->slot) ||
         !scan_prune(&pruning, node->scan, &push))
         return;
@@ -303,4 +397,98 @@ void plan_prune_vectors(struct planner *planner, const struct plan_query *query)
             if (input->project.items[k].slot == key->slot)
                 vector_prune(planner, query, input, input->project.items[k].expr);
     }
+}
+
+/* An outer join makes the slot of IS NULL or IS NOT NULL null, as it would have made the column. */
+static enum status eval_null_test(const struct expr *expr, struct eval_context *context,
+                                  struct value *out) {
+    *out = context->slots[expr->slot];
+    if (value_is_null(out)) *out = value_of_int((expr->origin->flags & EXPR_IS_NEGATED) == 0);
+    return STATUS_OK;
+}
+
+/* Lets a placeholder read an output of the scan, which passes through the nodes like its column. */
+static void summary_read(const struct pruning *pruning, const struct plan_scan *scan,
+                         uint32_t place, struct expr *summary, struct expr *value) {
+    struct planner *planner = pruning->planner;
+    *value = *plan_pushed_key(planner, scan, place, summary);
+    value->coercibility = summary->coercibility;
+    value->operation = expr_is_boolean(summary);
+    if (summary->kind == EXPR_IS_NULL) value->eval = eval_null_test;
+    for (uint32_t i = 0; i < pruning->node_count; i++) {
+        struct plan_node *node = pruning->nodes[i];
+        if (!node_has_slot(node, summary->args[0]->slot)) continue;
+        uint64_t *slots = node_slots(planner, node);
+        slots_set(slots, value->slot);
+        node_set_slots(planner, node, slots);
+    }
+}
+
+static bool has_long_column(const struct plan_node *node) {
+    for (uint32_t i = 0; node->kind == PLAN_SCAN && i < node->scan->column_count; i++) {
+        const struct bound_column *column = node->scan->columns[i];
+        if (column != NULL && local_stub_may_cut(&column->type)) return true;
+    }
+    return false;
+}
+
+/* Returns whether the scan's program can be compiled again, and no other scan fills its slots. */
+static bool scan_may_summarize(const struct pruning *pruning, const struct plan_scan *scan) {
+    for (uint32_t i = 0; i < scan->column_count; i++) {
+        const struct bound_column *column = scan->columns[i];
+        if (column != NULL && column->column == UINT32_MAX &&
+            slots_have(pruning->read, column->slot))
+            return false;
+    }
+    for (uint32_t i = 0; i < pruning->node_count; i++) {
+        const struct plan_node *other = pruning->nodes[i];
+        if (other->kind == PLAN_SHARD_JOIN) return false;
+        if (has_long_column(other) && other->scan != scan && other->scan->bound == scan->bound)
+            return false;
+    }
+    return scan->loose == NULL && scan->bound->virtuals == NULL;
+}
+
+static void scan_summarize(struct pruning *pruning, struct plan_scan *scan,
+                           struct expr *const *placeholders, struct expr **summaries,
+                           uint32_t count) {
+    struct scan_push push = scan->is_top && !scan->is_grouped ? *scan->top : (struct scan_push){0};
+    struct expr *values[SUMMARIES_MAX];
+    push.values = arena_array(pruning->planner->arena, struct expr *, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct expr *column = summaries[i]->args[0];
+        if (column->table != scan->bound || slots_have(pruning->read, column->slot)) continue;
+        values[push.value_count] = placeholders[i];
+        push.values[push.value_count++] = summaries[i];
+    }
+    if (!scan_prune(pruning, scan, &push)) return;
+    uint32_t first = 0;
+    while (push.value_count > 0 && scan->columns[first]->column != UINT32_MAX) first++;
+    for (uint32_t i = 0; i < push.value_count; i++)
+        summary_read(pruning, scan, first + i, push.values[i], values[i]);
+}
+
+void plan_prune_long_values(struct planner *planner, const struct plan_query *query) {
+    if (planner->node_count > PRUNED_NODES_MAX || !rule_is_on(planner, RULE_COLUMN_PRUNING)) return;
+    struct pruning pruning = pruning_of(planner, query);
+    bool has_long = false;
+    for (uint32_t i = 0; i < pruning.node_count; i++) has_long |= has_long_column(pruning.nodes[i]);
+    if (pruning.is_opaque || !has_long) return;
+    struct placeholders all = {.planner = planner};
+    for (uint32_t i = 0; i < pruning.node_count; i++) {
+        struct plan_node *node = pruning.nodes[i];
+        all.rows = node->input != NULL ? node->input : node;
+        node_replace(&all, node);
+    }
+    pruning = pruning_of(planner, query);
+    struct expr *summaries[SUMMARIES_MAX];
+    for (uint32_t i = 0; i < all.count; i++) {
+        summaries[i] = (struct expr *)(uintptr_t)all.items[i]->origin;
+        *all.items[i] = *summaries[i];
+    }
+    for (uint32_t i = 0; i < pruning.node_count; i++)
+        if (has_long_column(pruning.nodes[i]) &&
+            scan_may_summarize(&pruning, pruning.nodes[i]->scan))
+            scan_summarize(&pruning, pruning.nodes[i]->scan, all.items, summaries, all.count);
+    for (uint32_t i = 0; i < pruning.node_count; i++) node_prune(&pruning, pruning.nodes[i]);
 }

@@ -44,7 +44,7 @@ def files_of(store):
 
 def assert_opens(server, store):
     server.up()
-    assert server.mysql("SELECT COUNT(*), SUM(LENGTH(b)) FROM d.t", "-N").split() == [str(ROW_COUNT), f"{ROW_COUNT}000000"]
+    assert server.mysql("SELECT COUNT(*), SUM(LENGTH(CONCAT(b))) FROM d.t", "-N").split() == [str(ROW_COUNT), f"{ROW_COUNT}000000"]
     assert {path.name for path in store.iterdir() if not path.name.startswith("checkpoint-0-")} == {
         "redo", "sorted", "reserve", "has-redo"}
     assert (store / "redo").stat().st_mode & 0o777 == 0o700

@@ -171,7 +171,7 @@ def test_the_only_replica_serves_the_rest_until_its_lost_rows_are_given_up():
         cluster.up()
         cluster.insert()
         with cluster.log_in("root") as connection:
-            for statement in ("SELECT SUM(LENGTH(b)) FROM d.orders", "SELECT b FROM d.orders WHERE id = 1000"):
+            for statement in ("SELECT SUM(CRC32(b)) FROM d.orders", "SELECT b FROM d.orders WHERE id = 1000"):
                 with pytest.raises(pymysql.Error, match=r"1024.*table 'd\.orders'.*sorted/\d+\.sorted of store1.*USE_FRM"):
                     run(connection, statement)
         for verb in ("check", "repair"):
@@ -234,7 +234,7 @@ def test_a_missing_file_stops_no_prepared_transaction_and_can_be_put_back(width,
         cluster.up()
         assert wait_until(lambda: has_repaired(cluster, "store1"))
         assert f"\n{ROWS}\t{sum(range(ROWS)) - 501}\n" in orders(cluster)
-        assert cluster.mysql(f"SELECT COUNT(*) FROM d.orders WHERE LENGTH(b) = {width}; SELECT b FROM d.t WHERE id = 1", "-N") == "200\nx\n"
+        assert cluster.mysql(f"SELECT COUNT(*) FROM d.orders WHERE BIT_LENGTH(b) = 8 * {width}; SELECT b FROM d.t WHERE id = 1", "-N") == "200\nx\n"
 
 
 def test_the_only_replica_waits_for_the_file_with_the_log_of_a_prepared_transaction():

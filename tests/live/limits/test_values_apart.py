@@ -1,6 +1,7 @@
 """Tests values that a shard stores apart from their rows (L13): the bytes that they cost, and that no statement can tell."""
 import base64
 import os
+import random
 
 import pymysql
 import pytest
@@ -53,10 +54,68 @@ def test_a_statement_pays_only_for_the_values_that_it_uses(cluster, ann, kind, s
     for sql in ("SELECT id, views FROM t", "SELECT COUNT(*) FROM t WHERE a IS NOT NULL", "UPDATE t SET views = views + 1",
                 "SELECT SUM(x.views + y.views) FROM t x JOIN t y USING (id)"):
         assert max(cost_of(sql)) < TABLE_BYTES / 4, sql
-    assert TABLE_BYTES / 4 < cost_of("SELECT SUM(LENGTH(a)) FROM t")[0] < TABLE_BYTES * 1.5
+    assert TABLE_BYTES / 4 < cost_of("SELECT SUM(CRC32(a)) FROM t")[0] < TABLE_BYTES * 1.5
     assert cost_of("UPDATE t SET u = -u")[1] < TABLE_BYTES / 10  # The SQL daemon sends these rows whole.
     assert TABLE_BYTES < cost_of("UPDATE t SET a = UPPER(@v)")[1] < TABLE_BYTES * 1.2
     assert run(ann, "SELECT SUM(views), SUM(MD5(a) = MD5(UPPER(@v)) AND MD5(b) = MD5(@v)) FROM t")[0] == (count, count)
+
+
+def moved_bytes(cluster):
+    (store,) = stores_of(cluster).values()
+    return store["detail"]["sent_bytes"] + store["detail"]["store"]["block_read_bytes"]
+
+
+SUMMARIES = ("b IS NULL", "JSON_ARRAY(b IS NOT NULL)", "LENGTH(b)", "LEFT(b, 100)", "SUBSTRING(b, 7, 20)", "b LIKE 'ab%'", "b NOT LIKE 'a_'")
+READERS = ("SELECT id, {e} FROM t", "SELECT {e} FROM t WHERE id = 1", "SELECT id FROM t WHERE ({e}) <=> 1", "SELECT MAX({e}) FROM t",
+           "SELECT {e} FROM t ORDER BY n DESC LIMIT 2", "SELECT DISTINCT {e} FROM t", "SELECT {e} FROM t FOR SHARE",
+           "SELECT {e} FROM (SELECT 1 AS i UNION SELECT 99) x LEFT JOIN t ON id = i ORDER BY i", "SELECT id FROM t WHERE CRC32({e}) % 2")
+
+
+@pytest.mark.parametrize("kind, size", [("LONGBLOB", 600000), ("LONGTEXT", 600000), ("LONGBLOB", 3000000)])
+def test_a_summary_of_a_value_reads_and_sends_only_its_parts(cluster, ann, kind, size):
+    def cost_of(*statements):
+        before = moved_bytes(cluster)
+        for sql in statements:
+            run(ann, sql)
+        return moved_bytes(cluster) - before
+
+    run(ann, f"CREATE TABLE t (id INT PRIMARY KEY, n INT, b {kind})")
+    run(ann, f"SET @v = '{base64.b64encode(os.urandom(size * 3 // 4)).decode()}'")
+    run(ann, "INSERT INTO t VALUES (1, 1, @v), (2, 2, @v), (3, 3, NULL)")
+    run(ann, "ANALYZE TABLE t")
+    cluster.wait_until_quiescent()
+    for reader in READERS:
+        assert cost_of(*(reader.format(e=summary) for summary in SUMMARIES)) < size / 2, reader
+    assert cost_of("SELECT LEFT(b, 20000) FROM t WHERE id = 1") < size * 0.7
+    if kind == "LONGBLOB":
+        assert cost_of("SELECT SUBSTRING(b, 300000, 9), RIGHT(b, 9) FROM t WHERE id = 2") < size * 0.7
+
+
+@pytest.mark.parametrize("kind", ["LONGBLOB", "LONGTEXT", "LONGTEXT CHARSET latin1", "LONGTEXT CHARSET utf16"])
+def test_the_shards_compute_the_same_summaries_as_the_sql_daemon(ann, kind):
+    def both_ways(sql):
+        answers = []
+        for switch in ("off", "on"):
+            run(ann, f"SET optimizer_switch = 'engine_condition_pushdown={switch}'")
+            answers.append(sorted(run(ann, sql), key=repr))
+        assert answers[0] == answers[1], sql
+
+    rng = random.Random(kind)
+    run(ann, f"CREATE TABLE t (id INT PRIMARY KEY, n INT, b {kind}, c {kind})")
+    letters = "abé€" if "latin1" in kind else "abé€😀"
+    for number, size in enumerate((0, 300, 9000, 200000, 700000)):
+        run(ann, f"INSERT INTO t VALUES ({number}, {size}, 'ab{''.join(rng.choices(letters, k=size))}', b)")
+    run(ann, "INSERT INTO t VALUES (5, 1, NULL, NULL), (6, 2, REPEAT('ab', 9000), '')")
+    for sql in (reader.format(e=summary) for reader in READERS for summary in SUMMARIES):
+        both_ways(sql)
+    for n in (0, 254, 255, 256, 12288, 12289, 131263, 131264, 1 << 40):
+        parts = (f"LEFT(b, {n})", f"RIGHT(b, {n})", f"SUBSTRING(b, {n}, 300)", f"SUBSTRING(b, {-n}, 3)", f"SUBSTRING(b, {n})")
+        for part in parts:
+            both_ways(f"SELECT id, MD5({part}), LENGTH(b), MD5(c) FROM t" if n % 2 else f"SELECT id, MD5({part}), LENGTH(c) FROM t")
+        both_ways(f"SELECT id, CHAR_LENGTH(b) FROM t WHERE {parts[2]} > 'b' AND b LIKE '{'_' * min(n, 256)}%'")
+    both_ways("SELECT id, MD5(LEFT(b, n)) FROM t WHERE LEFT(b, n) <> SUBSTRING(c, 2, n)")
+    run(ann, "UPDATE t SET n = LENGTH(b) + LENGTH(LEFT(c, 300))")
+    assert run(ann, "SELECT SUM(n * 8 = BIT_LENGTH(b) + BIT_LENGTH(LEFT(c, 300))), SUM(b = c) FROM t")[0] == (6, 5)
 
 
 def test_dirty_and_semi_consistent_reads_see_the_values(cluster, ann):

@@ -257,6 +257,7 @@ static enum status plan_make(struct statement *statement, const struct ast_state
                                  .bound = bound,
                                  .statistics = statistics,
                                  .statistics_context = statement->world,
+                                 .format_level = FORMAT_LEVEL_0_12,
                                  .rules_off = statement->world->rules_off};
     status = plan_statement(&planned, plan_out);
     arena_close(&sets);
