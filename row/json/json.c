@@ -523,15 +523,9 @@ enum json_kind json_quoted_kind(enum json_tag tag) {
 enum json_kind json_root_kind(struct slice stored) {
     struct json_parts parts = json_tags_split(stored);
     enum json_tag tag = json_tags_take(&parts.tags, 0);
-    switch (parts.text.size == 0 ? 'n' : parts.text.data[0]) {
-    case 'n': return JSON_NULL;
-    case 'f': return JSON_FALSE;
-    case 't': return JSON_TRUE;
-    case '[': return JSON_ARRAY;
-    case '{': return JSON_OBJECT;
-    case '"': return json_quoted_kind(tag);
-    default: return tag == JSON_TAG_DECIMAL ? JSON_DECIMAL : JSON_DOUBLE;
-    }
+    enum json_kind kind = json_text_kind(parts.text);
+    if (kind == JSON_STRING) return json_quoted_kind(tag);
+    return kind == JSON_DOUBLE && tag == JSON_TAG_DECIMAL ? JSON_DECIMAL : kind;
 }
 
 uint32_t json_opaque_type(const struct json *json, struct slice *digits_out) {

@@ -37,8 +37,12 @@ enum json_kind {
     JSON_OBJECT,
 };
 
+struct json_source;
+
 struct json {
     uint8_t kind;     /* enum json_kind */
+    bool is_lazy;     /* The value is not parsed yet (json_lazy.h). */
+    uint8_t depth;    /* the number of arrays and objects around a lazy value in its source */
     uint32_t count;   /* ARRAY, OBJECT: the number of items */
     uint32_t place;   /* scratch space for sorting members and for path searches */
     struct slice key; /* the key of an object member, in UTF-8 with escapes resolved */
@@ -50,6 +54,10 @@ struct json {
          * resolved. */
         struct slice text;
         struct json *items; /* ARRAY, OBJECT: the elements, or the members sorted by key */
+        struct {
+            const struct json_source *source;
+            uint32_t from, to; /* the range of the source's text */
+        } lazy;
     };
 };
 
@@ -112,6 +120,18 @@ enum json_kind json_quoted_kind(enum json_tag tag);
 /* Returns the kind of a stored document's root without parsing it. Every number except a decimal is
  * reported as JSON_DOUBLE. */
 enum json_kind json_root_kind(struct slice stored);
+/* Works like json_root_kind on a text without its type tags. */
+static inline enum json_kind json_text_kind(struct slice text) {
+    switch (text.size == 0 ? 'n' : text.data[0]) {
+    case 'n': return JSON_NULL;
+    case 'f': return JSON_FALSE;
+    case 't': return JSON_TRUE;
+    case '[': return JSON_ARRAY;
+    case '{': return JSON_OBJECT;
+    case '"': return JSON_STRING;
+    default: return JSON_DOUBLE;
+    }
+}
 
 /* ---- json_print.c ---- */
 
@@ -133,7 +153,7 @@ struct json_writer {
 /* Appends the document to writer->text. The caller checks writer->status afterwards. */
 void json_write(const struct json *json, struct json_writer *writer);
 /* Returns the stored form (VALUE_JSON) of a document. It never yields, so use it for short
- * documents. */
+ * documents. The result may borrow the text of a lazy node. */
 struct value json_value(const struct json *json, struct arena *arena);
 /* Wraps a stored document as a VALUE_JSON. That is the text as MySQL prints it, followed by any
  * type tags (json_tags.h). The value borrows the bytes. */

@@ -5,7 +5,7 @@
  */
 #include "base/text.h"
 #include "base/yielding_copy.h"
-#include "row/json/json.h"
+#include "row/json/json_lazy.h"
 
 #define YIELD_BYTES ((size_t)16384)
 
@@ -113,6 +113,22 @@ static void write_items(struct json_writer *writer, const struct json *json) {
     buffer_append_byte(writer->text, is_object ? '}' : ']');
 }
 
+static void write_lazy(struct json_writer *writer, const struct json *lazy) {
+    const struct json_parts parts = json_lazy_parts(lazy);
+    CHECK(writer->layout == JSON_NORMAL);
+    /* Only a value that lies deeper than in its source can exceed the limit, with two brackets for
+     * each level. */
+    const uint32_t levels = JSON_DEPTH_MAX - writer->depth;
+    if (lazy->kind >= JSON_ARRAY && writer->depth > lazy->depth && parts.text.size > 2 * levels &&
+        json_lazy_depth(lazy) > levels) {
+        writer->status = STATUS_INVALID;
+        return;
+    }
+    if (writer->tags != NULL)
+        json_tags_add_all(writer->tags, writer->text->size - lazy->lazy.from, parts.tags);
+    yielding_append(writer->waiter, writer->text, parts.text);
+}
+
 static enum json_tag tag_of(const struct json *json) {
     switch ((enum json_kind)json->kind) {
     case JSON_INT: return json->i >= JSON_UINT_TEXT_MIN ? JSON_TAG_SIGNED : JSON_TAG_NONE;
@@ -133,6 +149,10 @@ void json_write(const struct json *json, struct json_writer *writer) {
                   "the buffer for a double also holds an integer");
     struct slice text = SLICE_EMPTY;
     if (!writer_may_continue(writer)) return;
+    if (json->is_lazy) {
+        write_lazy(writer, json);
+        return;
+    }
     enum json_tag tag = writer->tags != NULL ? tag_of(json) : JSON_TAG_NONE;
     if (tag != JSON_TAG_NONE) json_tags_add(writer->tags, writer->text->size, tag);
     switch ((enum json_kind)json->kind) {
@@ -156,6 +176,13 @@ void json_write(const struct json *json, struct json_writer *writer) {
 }
 
 struct value json_value(const struct json *json, struct arena *arena) {
+    if (json->is_lazy) {
+        const struct json_parts parts = json_lazy_parts(json);
+        const size_t size = parts.text.size + json_tags_sealed_size(parts.tags);
+        /* The root's tags follow its text. */
+        if (parts.tags.size == 0 || json->depth == 0)
+            return json_value_of_text(slice_of(parts.text.data, size));
+    }
     struct buffer text = buffer_of(arena), tags = buffer_of(arena);
     struct json_writer writer = {.text = &text, .tags = &tags, .bytes_max = SIZE_MAX};
     json_write(json, &writer);

@@ -23,6 +23,24 @@ enum json_tag json_tags_take(struct slice *tags, size_t offset) {
     return JSON_TAG_NONE;
 }
 
+static size_t bytes_before(struct slice tags, size_t offset) {
+    size_t low = 0, high = tags.size / TAG_BYTES;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (load_le32(tags.data + middle * TAG_BYTES) < offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low * TAG_BYTES;
+}
+
+struct slice json_tags_between(struct slice tags, size_t from, size_t to) {
+    if (tags.size == 0) return tags;
+    tags = slice_part(tags, bytes_before(tags, from), tags.size);
+    return slice_part(tags, 0, bytes_before(tags, to));
+}
+
 static void append_entry(struct buffer *out, size_t number, uint8_t last_byte) {
     uint8_t entry[TAG_BYTES];
     static_assert(TAG_BYTES == TRAILER_BYTES, "a tag and the trailer have one layout");

@@ -41,9 +41,12 @@ struct json_parts json_tags_split(struct slice stored);
 /* Returns the type tag of the value at text offset `offset`, or JSON_TAG_NONE. It removes that tag
  * and all earlier ones from *tags, so calls must use increasing offsets. */
 enum json_tag json_tags_take(struct slice *tags, size_t offset);
+/* Returns the type tags of the values whose offsets are at least `from` and less than `to`. */
+struct slice json_tags_between(struct slice tags, size_t from, size_t to);
 
 void json_tags_add(struct buffer *tags, size_t offset, enum json_tag tag);
-/* Appends the type tags of a document whose text is copied to `offset` in a larger document. */
+/* Appends the type tags of a document whose text is copied to `offset` in a larger document.
+ * The sum wraps around, so the negative of an offset moves the tags towards the start. */
 void json_tags_add_all(struct buffer *tags, size_t offset, struct slice more);
 /* Completes a stored document by appending the type tags and the trailer to its text. It does
  * nothing if there are no tags. */

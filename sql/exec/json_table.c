@@ -21,8 +21,8 @@ static enum status document_start(struct json_table_stage *self, struct executio
     bool is_null;
     arena_reset(self->arena);
     context->arena = self->arena;
-    enum status status = json_read_document(self->stage.node->table->document, context, 0,
-                                            &self->document, &is_null);
+    enum status status =
+        json_read_lazy(self->stage.node->table->document, context, 0, &self->document, &is_null);
     context->arena = temporaries;
     if (status != STATUS_OK) return status;
     if (is_null) return STATUS_END;

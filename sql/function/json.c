@@ -67,8 +67,10 @@ static enum status eval_type(const struct expr *expr, struct eval_context *conte
     struct json json;
     bool is_null;
     *out = value_null();
-    enum status status = json_read_document(expr, context, 0, &json, &is_null);
+    enum status status = json_read_lazy(expr, context, 0, &json, &is_null);
     if (status != STATUS_OK || is_null) return status;
+    struct json_walk walk = {.context = context};
+    if (json.kind < JSON_ARRAY && !json_walk_expand(&walk, &json)) return walk.status;
     struct slice digits;
     bool is_bit = json.kind == JSON_OPAQUE && json_opaque_type(&json, &digits) == MYSQL_TYPE_BIT;
     *out = function_text_result(expr, slice_of_text(is_bit ? "BIT" : names[json.kind]));
@@ -85,11 +87,12 @@ static enum status eval_extract(const struct expr *expr, struct eval_context *co
     }
     const struct json_places *places = &search.places;
     if (status != STATUS_OK || search.is_null || places->count == 0) return status;
+    if (!search.is_wild && expr->arg_count == 2)
+        return json_set_result(places->items[0], context, out);
     struct json list = {.kind = JSON_ARRAY, .count = places->count};
     list.items = arena_array(context->arena, struct json, places->count);
     for (uint32_t i = 0; i < places->count; i++) list.items[i] = *places->items[i];
-    bool is_list = search.is_wild || expr->arg_count > 2;
-    return json_set_result(is_list ? &list : places->items[0], context, out);
+    return json_set_result(&list, context, out);
 }
 
 static enum status eval_length(const struct expr *expr, struct eval_context *context,
@@ -107,7 +110,7 @@ static enum status eval_length(const struct expr *expr, struct eval_context *con
         return STATUS_OK;
     }
     const struct json *place = has_path ? search.places.items[0] : &search.document;
-    *out = value_of_int(place->kind >= JSON_ARRAY ? place->count : 1);
+    *out = value_of_int(place->kind >= JSON_ARRAY ? json_count(place) : 1);
     return STATUS_OK;
 }
 
@@ -117,6 +120,8 @@ static enum status eval_keys(const struct expr *expr, struct eval_context *conte
     *out = value_null();
     enum status status = json_read_place(expr, context, 1, &place);
     if (status != STATUS_OK || place == NULL || place->kind != JSON_OBJECT) return status;
+    struct json_walk walk = {.context = context};
+    if (!json_walk_expand(&walk, place)) return walk.status;
     struct json list = {.kind = JSON_ARRAY, .count = place->count};
     list.items = arena_array(context->arena, struct json, place->count + 1);
     for (uint32_t i = 0; i < place->count; i++) {

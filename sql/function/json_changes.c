@@ -26,6 +26,14 @@ static struct json *find_first(struct json *document, const struct json_path *pa
 
 #define MOVED_ITEMS 64 /* Moving this many array elements counts as much work as visiting one. */
 
+/* Works like find_first, and expands an array or object so that an item can be added. */
+static struct json *find_parent(struct json *document, const struct json_path *path,
+                                struct json_places *places) {
+    struct json *place = find_first(document, path, places);
+    if (place == NULL || place->kind < JSON_ARRAY) return place;
+    return json_walk_expand(&places->walk, place) ? place : NULL;
+}
+
 /* Inserts `part` into an array or object before position `at`. */
 static void insert_part(struct json *list, uint32_t at, const struct json *part,
                         struct json_places *places) {
@@ -76,7 +84,7 @@ static void change_array(struct json *document, const struct json_path *path,
                          struct json_places *places) {
     struct json_path found = *path;
     if (change == CHANGE_ARRAY_INSERT) found.count--;
-    struct json *place = find_first(document, &found, places);
+    struct json *place = find_parent(document, &found, places);
     if (place == NULL) return;
     if (change == CHANGE_ARRAY_INSERT) {
         insert_item(place, &path->legs[found.count], part, places);
@@ -104,7 +112,7 @@ static void change_place(struct json *document, const struct json_path *path,
     if (change == CHANGE_REPLACE || path->count == 0) return;
     struct json_path parent = *path;
     parent.count--;
-    place = find_first(document, &parent, places);
+    place = find_parent(document, &parent, places);
     if (place != NULL) add_part(place, &path->legs[parent.count], part, places);
 }
 
@@ -124,7 +132,7 @@ static enum status eval_change(const struct expr *expr, struct eval_context *con
     struct json document;
     bool is_null;
     *out = value_null();
-    enum status status = json_read_document(expr, context, 0, &document, &is_null);
+    enum status status = json_read_lazy(expr, context, 0, &document, &is_null);
     struct json_path path;
     struct json_places places = {
         .walk = {.context = context}, .arena = context->arena, .mark = JSON_MARK_FIRST};
@@ -175,7 +183,7 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
     struct json document;
     bool is_null;
     *out = value_null();
-    enum status status = json_read_document(expr, context, 0, &document, &is_null);
+    enum status status = json_read_lazy(expr, context, 0, &document, &is_null);
     struct json_path path;
     struct json_places places = {
         .walk = {.context = context}, .arena = context->arena, .mark = JSON_MARK_FIRST};

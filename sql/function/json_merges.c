@@ -6,108 +6,126 @@
  *     PATCH      the later member wins, is merged if    the later value wins
  *                it is an object, and deletes if null
  *
- * The members of every object are sorted by key, so two objects are merged in one pass.
+ * All arguments are merged at once, by a stable sort of their members. Merging them in pairs would
+ * copy the result again for each argument.
  */
-#include "base/work_budget.h"
 #include "sql/expr/json/args.h"
-
-/* Concatenates two values as arrays. A value that is not an array counts as one element. */
-static struct json joined(const struct json *left, const struct json *right, struct arena *arena) {
-    const struct json *parts[2] = {left, right};
-    struct json list = {.kind = JSON_ARRAY, .key = left->key};
-    uint64_t room = (uint64_t)MAX(left->count, 1u) + MAX(right->count, 1u);
-    list.items = arena_array(arena, struct json, room);
-    for (uint32_t i = 0; i < 2; i++) {
-        bool is_list = parts[i]->kind == JSON_ARRAY;
-        const struct json *items = is_list ? parts[i]->items : parts[i];
-        uint32_t count = is_list ? parts[i]->count : 1;
-        if (count > 0) memcpy(list.items + list.count, items, count * sizeof *items);
-        list.count += count;
-    }
-    return list;
-}
 
 enum merge_kind { MERGE_PRESERVE, MERGE_PATCH };
 
-/* Returns the merge of two values. `left` is NULL if the earlier object has no member with this
- * key. */
-static struct json merged(enum merge_kind kind, const struct json *left, const struct json *right,
-                          struct arena *arena);
+/* The values that are merged into one, in the order of their arguments. They may be lazy. */
+struct merge {
+    enum merge_kind kind;
+    const void **values; /* pointers to struct json */
+    uint32_t count;
+    bool has_base; /* The first value is no patch, so its nulls delete nothing. */
+};
 
-static struct json merged_objects(enum merge_kind kind, const struct json *left,
-                                  const struct json *right, struct arena *arena) {
-    struct json object = {.kind = JSON_OBJECT, .key = right->key};
-    object.items = arena_array(arena, struct json, (uint64_t)left->count + right->count + 1);
-    uint32_t i = 0, j = 0;
-    while (i < left->count || j < right->count) {
-        int order = i == left->count    ? 1
-                    : j == right->count ? -1
-                                        : json_key_compare(left->items[i].key, right->items[j].key);
-        if (order < 0) {
-            object.items[object.count++] = left->items[i++];
-            continue;
+static struct json *value_at(const struct merge *merge, uint32_t index) {
+    return (struct json *)(uintptr_t)merge->values[index];
+}
+
+static int member_order(const void *a, const void *b, void *of) {
+    (void)of;
+    return json_key_compare(((const struct json *)a)->key, ((const struct json *)b)->key);
+}
+
+static struct json merged(struct json_walk *walk, struct merge merge);
+
+/* Merges values that are all objects. */
+static struct json merged_objects(struct json_walk *walk, struct merge merge) {
+    struct eval_context *context = walk->context;
+    struct json object = {.kind = JSON_OBJECT, .key = value_at(&merge, 0)->key};
+    struct buffer members = buffer_of(context->arena);
+    for (uint32_t i = 0; i < merge.count && json_walk_expand(walk, value_at(&merge, i)); i++) {
+        for (uint32_t k = 0; k < value_at(&merge, i)->count && json_walk_step(walk); k++) {
+            struct json *member = &value_at(&merge, i)->items[k];
+            member->place = i;
+            buffer_append(&members, slice_of(&member, sizeof(void *)));
         }
-        const struct json *earlier = order == 0 ? &left->items[i++] : NULL;
-        const struct json *later = &right->items[j++];
-        bool is_taken_away = kind == MERGE_PATCH && later->kind == JSON_NULL;
-        if (!is_taken_away) object.items[object.count++] = merged(kind, earlier, later, arena);
+    }
+    struct yielding_sort sort = {.items = (const void **)members.data,
+                                 .count = (uint32_t)(members.size / sizeof(void *)),
+                                 .compare = member_order};
+    if (!json_walk_sort(walk, &sort)) return object;
+    object.items = arena_alloc(context->arena, sort.count * sizeof object);
+    for (uint32_t from = 0, to = 0; from < sort.count && json_walk_step(walk); from = to) {
+        to = from + 1;
+        while (to < sort.count && member_order(sort.items[from], sort.items[to], NULL) == 0) to++;
+        struct merge same = {.kind = merge.kind, .values = &sort.items[from], .count = to - from};
+        same.has_base = merge.has_base && value_at(&same, 0)->place == 0;
+        const bool is_deleted = merge.kind == MERGE_PATCH && same.count > same.has_base &&
+                                value_at(&same, same.count - 1)->kind == JSON_NULL;
+        if (!is_deleted) object.items[object.count++] = merged(walk, same);
     }
     return object;
 }
 
-static struct json merged(enum merge_kind kind, const struct json *left, const struct json *right,
-                          struct arena *arena) {
-    static const struct json empty = {.kind = JSON_OBJECT};
-    bool is_left_object = left != NULL && left->kind == JSON_OBJECT;
-    if (kind == MERGE_PATCH) {
-        if (right->kind != JSON_OBJECT) return *right;
-        return merged_objects(kind, is_left_object ? left : &empty, right, arena);
+/* Appends the elements of an array to `list`. Any other value counts as one element. */
+static void join(struct json_walk *walk, struct json *list, const struct json *value) {
+    struct arena *arena = walk->context->arena;
+    if (value->kind != JSON_ARRAY) {
+        *json_insert(list, list->count, arena) = *value;
+        return;
     }
-    if (left == NULL) return *right;
-    bool are_objects = is_left_object && right->kind == JSON_OBJECT;
-    return are_objects ? merged_objects(kind, left, right, arena) : joined(left, right, arena);
+    struct json_items items = json_items_of(value);
+    for (struct json item; json_walk_step(walk) && json_items_next(&items, &item);)
+        *json_insert(list, list->count, arena) = item;
 }
 
-/* Merges `next` into `whole`. Each merge copies the members that the result has so far. The copied
- * bytes count as work, so that a long series of merges lets other fibers run (WAIT-7). */
-static enum status merge_into(enum merge_kind kind, struct json *whole, const struct json *next,
-                              struct eval_context *context) {
-    const size_t used_bytes = context->arena->used_bytes;
-    *whole = merged(kind, whole, next, context->arena);
-    waiter_count(context->waiter, work_of_copy(context->arena->used_bytes - used_bytes));
-    if (arena_over_budget(context->arena)) return diagnostics_over_budget(context->diagnostics);
-    return waiter_must_stop(context->waiter) ? expr_yield(context) : STATUS_OK;
+static struct json merged(struct json_walk *walk, struct merge merge) {
+    if (merge.count == 1 && (merge.has_base || merge.kind == MERGE_PRESERVE))
+        return *value_at(&merge, 0);
+    if (merge.kind == MERGE_PATCH) { /* Only the objects after the last other value count. */
+        uint32_t from = merge.count;
+        while (from > 0 && value_at(&merge, from - 1)->kind == JSON_OBJECT) from--;
+        if (from == merge.count) return *value_at(&merge, from - 1);
+        return merged_objects(walk,
+                              (struct merge){MERGE_PATCH, merge.values + from, merge.count - from,
+                                             merge.has_base && from == 0});
+    }
+    struct merge objects = {.kind = MERGE_PRESERVE, .values = merge.values};
+    while (objects.count < merge.count && value_at(&merge, objects.count)->kind == JSON_OBJECT)
+        objects.count++;
+    const struct json head =
+        objects.count > 1 ? merged_objects(walk, objects) : *value_at(&merge, 0);
+    if (objects.count == merge.count) return head;
+    struct json list = {.kind = JSON_ARRAY, .key = head.key};
+    join(walk, &list, &head);
+    for (uint32_t i = MAX(objects.count, 1u); i < merge.count && json_walk_step(walk); i++)
+        join(walk, &list, value_at(&merge, i));
+    return list;
+}
+
+static enum status eval_merge(const struct expr *expr, struct eval_context *context,
+                              enum merge_kind kind, struct value *out) {
+    struct json_walk walk = {.context = context};
+    struct json *documents = arena_array(context->arena, struct json, expr->arg_count);
+    struct merge merge = {.kind = kind, .has_base = true};
+    merge.values = arena_array(context->arena, const void *, expr->arg_count);
+    *out = value_null();
+    for (uint32_t i = 0; i < expr->arg_count && json_walk_step(&walk); i++) {
+        bool is_null;
+        const enum status status = json_read_lazy(expr, context, i, &documents[i], &is_null);
+        if (status != STATUS_OK || (is_null && kind == MERGE_PRESERVE)) return status;
+        /* A patch that is not an object replaces the result so far, even if that is SQL NULL. */
+        if (is_null)
+            merge.count = 0;
+        else if (i == 0 || merge.count > 0 || documents[i].kind != JSON_OBJECT)
+            merge.values[merge.count++] = &documents[i];
+    }
+    if (walk.status != STATUS_OK || merge.count == 0) return walk.status;
+    const struct json whole = merged(&walk, merge);
+    return walk.status == STATUS_OK ? json_set_result(&whole, context, out) : walk.status;
 }
 
 static enum status eval_preserve(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
-    struct json whole, next;
-    bool is_null;
-    *out = value_null();
-    enum status status = json_read_document(expr, context, 0, &whole, &is_null);
-    for (uint32_t i = 1; i < expr->arg_count && status == STATUS_OK && !is_null; i++) {
-        status = json_read_document(expr, context, i, &next, &is_null);
-        if (status == STATUS_OK && !is_null)
-            status = merge_into(MERGE_PRESERVE, &whole, &next, context);
-    }
-    return status == STATUS_OK && !is_null ? json_set_result(&whole, context, out) : status;
+    return eval_merge(expr, context, MERGE_PRESERVE, out);
 }
-
-/* Evaluates JSON_MERGE_PATCH. An argument that is not an object replaces the whole result so far,
- * even if that result is SQL NULL. */
 static enum status eval_patch(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
-    struct json whole, next;
-    bool is_whole_null, is_null;
-    *out = value_null();
-    enum status status = json_read_document(expr, context, 0, &whole, &is_whole_null);
-    for (uint32_t i = 1; i < expr->arg_count && status == STATUS_OK; i++) {
-        status = json_read_document(expr, context, i, &next, &is_null);
-        if (status != STATUS_OK) return status;
-        is_whole_null = is_null || (is_whole_null && next.kind == JSON_OBJECT);
-        if (!is_whole_null) status = merge_into(MERGE_PATCH, &whole, &next, context);
-    }
-    return status == STATUS_OK && !is_whole_null ? json_set_result(&whole, context, out) : status;
+    return eval_merge(expr, context, MERGE_PATCH, out);
 }
 
 #define ANY   FUNCTION_ARGS_ANY

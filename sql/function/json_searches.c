@@ -1,39 +1,123 @@
 /* json_searches.c: JSON_CONTAINS, JSON_OVERLAPS, JSON_SEARCH and MEMBER OF.
  *
- * Arrays are compared with nested loops, which takes quadratic time. The loops therefore count
- * their work, so that the fiber yields and KILL can stop it.
+ * A few values are each searched by a pass over the stored text of an array. For more of them,
+ * one array is sorted. Only the search for arrays or objects that an element contains without
+ * being equal to them takes nested loops, as it does in MySQL.
  */
 #include "sql/expr/json/args.h"
+
+#define SCANNED_MAX 4 /* the most values that are each searched by a pass over an array or object */
+
+/* ---- sets of values ---- */
+
+static int value_order(const void *a, const void *b, void *of) {
+    (void)of;
+    return json_compare(a, b);
+}
+
+static bool set_has(const struct yielding_sort *set, const struct json *wanted) {
+    for (uint32_t low = 0, high = set->count; low < high;) {
+        const uint32_t middle = low + (high - low) / 2;
+        const int order = json_compare(set->items[middle], wanted);
+        if (order == 0) return true;
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return false;
+}
+
+/* Appends pointers to the elements of an array, and of the arrays in it down to `levels` levels. */
+static void list_elements(struct json_walk *walk, const struct json *array, uint32_t levels,
+                          struct buffer *out) {
+    for (uint32_t i = 0; i < array->count && json_walk_step(walk); i++) {
+        struct json *item = &array->items[i];
+        buffer_append(out, slice_of(&item, sizeof(void *)));
+        if (item->kind == JSON_ARRAY && levels > 1) list_elements(walk, item, levels - 1, out);
+    }
+}
+
+/* Parses an array and sorts those elements. The set is empty if the traversal must stop. */
+static struct yielding_sort set_of(struct json_walk *walk, struct json *array, uint32_t levels) {
+    struct buffer items = buffer_of(walk->context->arena);
+    if (json_walk_expand_all(walk, array)) list_elements(walk, array, levels, &items);
+    struct yielding_sort set = {.items = (const void **)items.data,
+                                .count = (uint32_t)(items.size / sizeof(void *)),
+                                .compare = value_order};
+    if (!json_walk_sort(walk, &set)) set.count = 0;
+    return set;
+}
+
+/* Compares two values, each of which is either lazy or completely parsed. `b` may be compared many
+ * times, so it is parsed once if its text would have to be copied with its tags. */
+static bool are_equal(struct json_walk *walk, struct json *a, struct json *b) {
+    if ((a->kind >= JSON_ARRAY || b->kind >= JSON_ARRAY) && a->kind != b->kind) return false;
+    if (a->kind >= JSON_ARRAY && a->is_lazy && b->is_lazy && json_lazy_parts(b).tags.size == 0) {
+        struct arena *arena = walk->context->arena;
+        const struct value x = json_value(a, arena), y = json_value(b, arena);
+        return json_text_compare_yielding(value_slice(&x), value_slice(&y),
+                                          walk->context->waiter) == 0;
+    }
+    return json_walk_expand_all(walk, a) && json_walk_expand_all(walk, b) &&
+           json_compare(a, b) == 0;
+}
+
+/* Finds a member of `object`. The caller will ask for `count` members in all. */
+static bool find_member(struct json_walk *walk, struct json *object, struct slice name,
+                        uint32_t count, struct json *out) {
+    if (object->is_lazy && count <= SCANNED_MAX) {
+        *out = *object;
+        return json_lazy_follow(out, &(struct json_leg){.kind = JSON_LEG_MEMBER, .name = name}, 1);
+    }
+    const struct json *member = json_walk_expand(walk, object) ? json_member(object, name) : NULL;
+    if (member != NULL) *out = *member;
+    return member != NULL;
+}
 
 /* ---- JSON_CONTAINS ---- */
 
 /* Returns whether `whole` contains `part`. An object contains another if it contains each of the
  * other's members. An array contains a value if one of its elements does, and another array if it
- * contains each of that array's elements. Other values must be equal. */
-static bool contains(struct json_walk *walk, const struct json *whole, const struct json *part);
+ * contains each of that array's elements. Other values must be equal. `whole` is lazy or completely
+ * parsed, and `part` is completely parsed. */
+static bool contains(struct json_walk *walk, struct json whole, struct json *part);
 
-static bool array_contains(struct json_walk *walk, const struct json *whole,
-                           const struct json *wanted) {
-    for (uint32_t i = 0; i < whole->count && json_walk_step(walk); i++) {
-        if (contains(walk, &whole->items[i], wanted)) return true;
+static bool array_contains(struct json_walk *walk, const struct json *whole, struct json *wanted) {
+    struct json_items items = json_items_of(whole);
+    for (struct json item; json_walk_step(walk) && json_items_next(&items, &item);) {
+        if (contains(walk, item, wanted)) return true;
     }
     return false;
 }
 
-static bool contains(struct json_walk *walk, const struct json *whole, const struct json *part) {
-    if (whole->kind == JSON_ARRAY) {
-        bool is_list = part->kind == JSON_ARRAY;
-        const struct json *wanted = is_list ? part->items : part;
-        for (uint32_t i = 0, count = is_list ? part->count : 1; i < count; i++) {
-            if (!array_contains(walk, whole, &wanted[i])) return false;
-        }
-        return true;
+static bool array_contains_all(struct json_walk *walk, struct json *whole, struct json *part) {
+    const bool is_sorted = part->count > SCANNED_MAX;
+    struct arena *arena = walk->context->arena;
+    const struct arena_mark mark = arena_mark(arena);
+    struct yielding_sort set = {0};
+    if (is_sorted) set = set_of(walk, whole, JSON_DEPTH_MAX);
+    uint32_t i = 0;
+    for (; i < part->count && json_walk_step(walk); i++) {
+        struct json *wanted = &part->items[i];
+        if (set_has(&set, wanted)) continue;
+        if ((is_sorted && wanted->kind < JSON_ARRAY) || !array_contains(walk, whole, wanted)) break;
     }
-    if (whole->kind != JSON_OBJECT || part->kind != JSON_OBJECT)
-        return json_compare(whole, part) == 0;
+    if (walk->status == STATUS_OK) arena_release(arena, &mark);
+    return i == part->count;
+}
+
+static bool contains(struct json_walk *walk, struct json whole, struct json *part) {
+    if (whole.kind == JSON_ARRAY)
+        return part->kind == JSON_ARRAY ? array_contains_all(walk, &whole, part)
+                                        : array_contains(walk, &whole, part);
+    if (whole.kind != JSON_OBJECT || part->kind != JSON_OBJECT)
+        return are_equal(walk, &whole, part);
     for (uint32_t i = 0; i < part->count && json_walk_step(walk); i++) {
-        const struct json *member = json_member(whole, part->items[i].key);
-        if (member == NULL || !contains(walk, member, &part->items[i])) return false;
+        struct json member;
+        if (!find_member(walk, &whole, part->items[i].key, part->count, &member) ||
+            !contains(walk, member, &part->items[i]))
+            return false;
     }
     return true;
 }
@@ -48,30 +132,45 @@ static enum status eval_contains(const struct expr *expr, struct eval_context *c
     if (status != STATUS_OK || place == NULL) return status;
     status = json_read_document(expr, context, 1, &candidate, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    *out = value_of_int(contains(&walk, place, &candidate));
+    *out = value_of_int(contains(&walk, *place, &candidate));
     return walk.status;
 }
 
 /* ---- JSON_OVERLAPS, MEMBER OF ---- */
 
-static bool has_item(struct json_walk *walk, const struct json *list, const struct json *wanted) {
-    for (uint32_t i = 0; i < list->count && json_walk_step(walk); i++) {
-        if (json_compare(&list->items[i], wanted) == 0) return true;
+static bool has_item(struct json_walk *walk, const struct json *list, struct json *wanted) {
+    struct json_items items = json_items_of(list);
+    for (struct json item; json_walk_step(walk) && json_items_next(&items, &item);) {
+        if (are_equal(walk, &item, wanted)) return true;
     }
     return false;
 }
 
+/* Returns a measure of the size of an array or object that takes no pass over it. */
+static size_t rough_size(const struct json *list) {
+    return list->is_lazy ? (list->lazy.to - list->lazy.from) / 8 : list->count;
+}
+
 /* Returns whether two arrays share an element, or two objects share a member. A value that is
  * compared with an array counts as a one-element array. Other values must be equal. */
-static bool overlaps(struct json_walk *walk, const struct json *a, const struct json *b) {
+static bool overlaps(struct json_walk *walk, struct json *a, struct json *b) {
     if (a->kind == JSON_ARRAY && b->kind != JSON_ARRAY) return has_item(walk, a, b);
     if (b->kind == JSON_ARRAY && a->kind != JSON_ARRAY) return has_item(walk, b, a);
-    if (a->kind != b->kind || a->kind < JSON_ARRAY) return json_compare(a, b) == 0;
-    for (uint32_t i = 0; i < a->count && json_walk_step(walk); i++) {
-        const struct json *item = &a->items[i];
-        if (a->kind == JSON_ARRAY && has_item(walk, b, item)) return true;
-        const struct json *member = json_member(b, item->key); /* This is NULL if b is an array. */
-        if (member != NULL && json_compare(member, item) == 0) return true;
+    if (a->kind != b->kind || a->kind < JSON_ARRAY) return are_equal(walk, a, b);
+    struct json *few = rough_size(a) < rough_size(b) ? a : b, *many = few == a ? b : a, item;
+    if (few->kind == JSON_OBJECT) {
+        if (!json_walk_expand(walk, few)) return false;
+        for (uint32_t i = 0; i < few->count && json_walk_step(walk); i++) {
+            if (find_member(walk, many, few->items[i].key, few->count, &item) &&
+                are_equal(walk, &item, &few->items[i]))
+                return true;
+        }
+        return false;
+    }
+    const struct yielding_sort set = set_of(walk, few, 1);
+    struct json_items items = json_items_of(many);
+    while (json_walk_step(walk) && json_items_next(&items, &item)) {
+        if (json_walk_expand_all(walk, &item) && set_has(&set, &item)) return true;
     }
     return false;
 }
@@ -83,7 +182,7 @@ static enum status eval_overlaps(const struct expr *expr, struct eval_context *c
     *out = value_null();
     for (uint32_t i = 0; i < 2; i++) {
         bool is_null;
-        enum status status = json_read_document(expr, context, i, &documents[i], &is_null);
+        enum status status = json_read_lazy(expr, context, i, &documents[i], &is_null);
         if (status != STATUS_OK || is_null) return status;
     }
     *out = value_of_int(overlaps(&walk, &documents[0], &documents[1]));
@@ -100,12 +199,12 @@ static enum status eval_member_of(const struct expr *expr, struct eval_context *
     *out = value_null();
     enum status status = expr_eval(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
-    status = json_read_document(expr, context, 1, &list, &is_null);
+    status = json_read_lazy(expr, context, 1, &list, &is_null);
     if (status != STATUS_OK || is_null) return status;
     status = json_part_of(expr, context, 0, &value, &wanted);
     if (status != STATUS_OK) return status;
     bool is_there = list.kind == JSON_ARRAY ? has_item(&walk, &list, &wanted)
-                                            : json_compare(&list, &wanted) == 0;
+                                            : are_equal(&walk, &list, &wanted);
     *out = value_of_int(is_there);
     return walk.status;
 }
@@ -152,9 +251,13 @@ static bool is_like(struct text_search *search, struct slice text) {
 
 /* Searches `place` and its descendants for matching strings within the selected paths. search->path
  * must hold the path of `place`. */
-static void search_below(struct text_search *search, const struct json *place) {
+static void search_below(struct text_search *search, struct json *place) {
     bool is_selected = place->place >= JSON_MARK_FIRST;
     size_t size = search->path.size;
+    /* The search by the paths has expanded all nodes above a selected one. */
+    if ((is_selected || search->inside > 0) && place->kind >= JSON_STRING &&
+        !json_walk_expand(&search->walk, place))
+        return;
     search->inside += is_selected;
     if (place->kind == JSON_STRING && search->inside > 0 && is_like(search, place->text))
         add_found(search);
@@ -213,6 +316,7 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
     if (status != STATUS_OK || places.is_null) return status;
     status = read_pattern(expr, context, &search, &is_null);
     if (status != STATUS_OK || is_null) return status;
+    places.is_in_tree = true;
     for (uint32_t i = 4; i < expr->arg_count; i++) {
         status = json_search_path(expr, context, i, &places);
         if (status != STATUS_OK || places.is_null) return status;

@@ -25,7 +25,7 @@ static enum status read_document(const struct expr *expr, struct eval_context *c
         return STATUS_OK;
     }
     *is_answered_out = false;
-    return json_document_of(expr, context, 0, &value, document);
+    return json_lazy_of(expr, context, 0, &value, document);
 }
 
 static enum status eval_value(const struct expr *expr, struct eval_context *context,

@@ -56,6 +56,7 @@ OTHERS = {
     "the step of a pass runs the steps of chunks, which start no pass": "cluster/dictionary/index_backfill.c:list_run",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
+    "a merge descends into members, and documents have JSON_DEPTH_MAX levels": "sql/function/json_merges.c:merged",
     "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan_unique.c:unique_key_try",
     "ALTER TABLE .. FORCE exchanges no partition": "sql/ddl/replica_alter.c:force_rebuild",
     "a subpartition has no subpartitions": "sql/statement/replica/adapt.c:adapt_partitions",

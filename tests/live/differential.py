@@ -12,6 +12,7 @@ them.
     probes   joins of thousands of rows with keys of all types, with and without the shards' help
     windows  window functions, compared with SQLite
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
+    documents  JSON functions on stored documents and on their texts
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
     views    statements on a view, with and without an expression that betrays the rows it hides
     nearest  searches for the nearest vectors, with and without pushdown, compared with a model
@@ -38,7 +39,7 @@ import pymysql
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import findings  # noqa: E402
 import variants  # noqa: E402
-from generators import against_sqlite, applications, arrays, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
+from generators import against_sqlite, applications, arrays, documents, features, indexes, large_tables, nearest, nested, oracles, planner_rules, shard_joins, view_filters, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from generators.timed import cases_for  # noqa: E402
@@ -46,7 +47,7 @@ from live import CRASH, EMBEDDED, Cluster, tmp_table_size, variant_of  # noqa: E
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            shard_joins.ShardJoins, shard_joins.Probes, shard_joins.NamedKeys, nearest.Nearest,
-                                           windows.Windows, arrays.Arrays, features.Features, view_filters.ViewFilters,
+                                           windows.Windows, arrays.Arrays, documents.Documents, features.Features, view_filters.ViewFilters,
                                            nested.Nested, applications.Applications, oracles.Partitioning, oracles.NoRec)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")

@@ -71,6 +71,17 @@ enum status json_document_of(const struct expr *expr, struct eval_context *conte
     return json_report_invalid_text(expr, context, arg, &reading.fault);
 }
 
+enum status json_lazy_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                         const struct value *value, struct json *out) {
+    if (value->kind != VALUE_JSON) return json_document_of(expr, context, arg, value, out);
+    struct work_budget *work = arena_alloc(context->arena, sizeof *work);
+    struct json_source *source = arena_alloc(context->arena, sizeof *source);
+    *work = (struct work_budget){.waiter = context->waiter};
+    *source = (struct json_source){json_tags_split(value_slice(value)), context->arena, work};
+    *out = json_lazy_root(source);
+    return STATUS_OK;
+}
+
 static bool is_geometry(const struct expr *arg, const struct value *value) {
     return column_type_is_spatial(&arg->type) && value->kind == VALUE_STRING;
 }
@@ -104,7 +115,7 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
 
 enum status json_part_of(const struct expr *expr, struct eval_context *context, uint32_t arg,
                          const struct value *value, struct json *out) {
-    if (value->kind == VALUE_JSON) return json_document_of(expr, context, arg, value, out);
+    if (value->kind == VALUE_JSON) return json_lazy_of(expr, context, arg, value, out);
     if (is_geometry(expr->args[arg], value)) return geojson_of_value(expr, context, value, out);
     const struct value named = value_named(value, &expr->args[arg]->type, context->arena);
     value = &named;
@@ -143,6 +154,15 @@ enum status json_read_document(const struct expr *expr, struct eval_context *con
     return *is_null_out ? STATUS_OK : json_document_of(expr, context, arg, &value, out);
 }
 
+enum status json_read_lazy(const struct expr *expr, struct eval_context *context, uint32_t arg,
+                           struct json *out, bool *is_null_out) {
+    struct value value;
+    enum status status = expr_eval_named(expr->args[arg], context, &value);
+    if (status != STATUS_OK) return status;
+    *is_null_out = value_is_null(&value);
+    return *is_null_out ? STATUS_OK : json_lazy_of(expr, context, arg, &value, out);
+}
+
 enum status json_read_part(const struct expr *expr, struct eval_context *context, uint32_t arg,
                            struct json *out) {
     struct value value;
@@ -154,6 +174,8 @@ enum status json_read_part(const struct expr *expr, struct eval_context *context
 }
 
 /* ---- paths ---- */
+
+#define SKIPPING_ARGS_MAX 4 /* The paths of a longer call share one pass over each level. */
 
 enum status json_read_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
                            struct json_path *out, bool *is_null_out) {
@@ -174,7 +196,7 @@ enum status json_search_begin(const struct expr *expr, struct eval_context *cont
                               struct json_search *search) {
     *search =
         (struct json_search){.places = {.walk = {.context = context}, .arena = context->arena}};
-    return json_read_document(expr, context, 0, &search->document, &search->is_null);
+    return json_read_lazy(expr, context, 0, &search->document, &search->is_null);
 }
 
 enum status json_search_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
@@ -183,6 +205,7 @@ enum status json_search_path(const struct expr *expr, struct eval_context *conte
     enum status status = json_read_path(expr, context, arg, &path, &search->is_null);
     if (status != STATUS_OK || search->is_null) return status;
     search->is_wild = search->is_wild || path.is_wild;
+    search->places.skips = !search->is_in_tree && expr->arg_count <= SKIPPING_ARGS_MAX;
     search->places.mark = JSON_MARK_FIRST + arg;
     json_path_find(&path, 0, &search->document, &search->places);
     return search->places.walk.status;
@@ -272,6 +295,10 @@ enum status json_set_sealed_result(struct buffer *text, struct slice tags,
 
 enum status json_set_result(const struct json *json, struct eval_context *context,
                             struct value *out) {
+    if (json->is_lazy && (json->depth == 0 || json_lazy_parts(json).tags.size == 0)) {
+        *out = json_value(json, context->arena);
+        return out->size <= context->packet_bytes_max ? STATUS_OK : json_report_too_large(context);
+    }
     struct buffer text = buffer_of(context->arena), tags = buffer_of(context->arena);
     struct json_writer writer = {.text = &text, .tags = &tags};
     enum status status = write_checked(json, context, &writer);

@@ -18,8 +18,13 @@ MUST_USE enum status json_read_document(const struct expr *expr, struct eval_con
 /* Parses an evaluated, non-NULL argument as a document. */
 MUST_USE enum status json_document_of(const struct expr *expr, struct eval_context *context,
                                       uint32_t arg, const struct value *value, struct json *out);
+/* These two work like the two above, but give a lazy node for a value of type JSON. */
+MUST_USE enum status json_read_lazy(const struct expr *expr, struct eval_context *context,
+                                    uint32_t arg, struct json *out, bool *is_null_out);
+MUST_USE enum status json_lazy_of(const struct expr *expr, struct eval_context *context,
+                                  uint32_t arg, const struct value *value, struct json *out);
 /* Evaluates argument `arg` and converts it to a JSON value. SQL NULL becomes JSON null.
- * json_part_of does the same for an evaluated argument. */
+ * json_part_of does the same for an evaluated argument. The result may be lazy. */
 MUST_USE enum status json_read_part(const struct expr *expr, struct eval_context *context,
                                     uint32_t arg, struct json *out);
 MUST_USE enum status json_part_of(const struct expr *expr, struct eval_context *context,
@@ -56,12 +61,13 @@ MUST_USE enum status json_read_path(const struct expr *expr, struct eval_context
                                     uint32_t arg, struct json_path *out, bool *is_null_out);
 
 /* A search by one or more paths in a function's first argument. `places` collects the matches of
- * all paths in turn. */
+ * all paths in turn. The document and the matches may be lazy. */
 struct json_search {
     struct json document;
     struct json_places places;
-    bool is_wild; /* Some path has a wildcard or a range. */
-    bool is_null; /* An argument was NULL. */
+    bool is_in_tree; /* The caller sets this if the matches must be nodes of `document`. */
+    bool is_wild;    /* Some path has a wildcard or a range. */
+    bool is_null;    /* An argument was NULL. */
 };
 MUST_USE enum status json_search_begin(const struct expr *expr, struct eval_context *context,
                                        struct json_search *search);

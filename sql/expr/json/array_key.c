@@ -203,9 +203,10 @@ enum status json_array_wanted(const struct expr *condition, uint32_t document,
     enum status status = expr_eval(condition->args[arg], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
     out->count = 1;
-    if (search == ARRAY_MEMBER_OF) return json_part_of(condition, context, arg, &value, wanted);
+    if (search == ARRAY_MEMBER_OF && value.kind != VALUE_JSON)
+        return json_part_of(condition, context, arg, &value, wanted);
     status = json_document_of(condition, context, arg, &value, wanted);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK || search == ARRAY_MEMBER_OF) return status;
     *out = elements_of(wanted);
     if (search == ARRAY_OVERLAPS) return STATUS_OK;
     out->is_any = out->count == 0;

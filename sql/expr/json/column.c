@@ -153,8 +153,10 @@ static enum status give_fault(const struct json_column *column, enum fault_kind 
 
 enum status json_column_read(const struct json_column *column, struct json *document, uint32_t mark,
                              struct eval_context *context, struct value *out) {
-    struct json_places places = {
-        .walk = {.context = context}, .arena = context->arena, .mark = mark};
+    struct json_places places = {.walk = {.context = context},
+                                 .arena = context->arena,
+                                 .mark = mark,
+                                 .skips = column->name == NULL};
     json_path_find(&column->path, 0, document, &places);
     if (places.walk.status != STATUS_OK) return places.walk.status;
     if (places.count == 0) return give_empty(column, context, out);
@@ -174,6 +176,8 @@ enum status json_column_read(const struct json_column *column, struct json *docu
     }
     bool is_list = place->kind >= JSON_ARRAY && column->type.kind != COLUMN_JSON;
     if (is_list && column->name != NULL) return give_fault(column, FAULT_LIST, context, out);
+    if (place->kind < JSON_ARRAY && !json_walk_expand(&places.walk, place))
+        return places.walk.status;
     enum status status = json_column_convert(column, place, context, out);
     bool is_reported = context->diagnostics->error.number != 0;
     return status == STATUS_INVALID && !is_reported ? give_fault(column, FAULT_VALUE, context, out)

@@ -11,7 +11,7 @@ from live import Cluster
 
 # Each count takes a few seconds. test_oracles.py runs the other generators.
 CASE_COUNTS = {"indexes": 10, "sqlite": 10, "rules": 8, "large": 1, "joins": 12, "probes": 1, "keys": 9, "nearest": 10, "windows": 10,
-               "arrays": 10, "features": 6, "views": 4, "nested": 24, "applications": 2}
+               "arrays": 10, "documents": 10, "features": 6, "views": 4, "nested": 24, "applications": 2}
 
 
 @pytest.fixture(scope="module")

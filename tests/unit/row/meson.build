@@ -8,6 +8,7 @@ row_tests = [
     'type/distance',
     'json/json',
     'json/json_build',
+    'json/json_lazy',
     'text/like',
     'type/temporal',
     'type/type',
