@@ -21,6 +21,7 @@ struct schema_counts {
     uint64_t opened, closed;
     uint64_t hits;      /* Lookups that found the table already decoded. */
     uint64_t overflows; /* How often the cache was emptied because it held too many tables. */
+    uint64_t listed;    /* The steps of the schema_next functions. */
 };
 struct schema_counts schema_counts(const struct cluster *cluster);
 
@@ -73,5 +74,26 @@ bool schema_next_object(const struct schema *schema, struct slice database,
 /* Returns a cursor for schema_next_object that starts at the first name at or after `name`. */
 struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,
                                         struct slice name);
+/* These do the same for schema_next_table and schema_next_database. */
+struct schema_cursor schema_seek_table(const struct schema *schema, struct slice database,
+                                       struct slice name);
+struct schema_cursor schema_seek_database(const struct schema *schema, struct slice name);
+
+/* A copy of the objects of one dictionary version, which shares their memory. A cache of decoded
+ * objects keeps one to find out what a newer version has changed. */
+struct kept_objects;
+struct kept_objects *kept_objects_open(struct arena *arena, struct chunk_source *source);
+void kept_objects_close(struct kept_objects *kept);
+/* Replaces the copy by the objects of `schema`. */
+void kept_objects_renew(struct kept_objects *kept, const struct schema *schema);
+/* An object that was added, replaced or dropped. The bytes are empty where it does not exist. */
+struct object_change {
+    struct slice database, name, before, after;
+    struct schema_cursor kept_cursor, cursor; /* Both are zeroed before the first search. */
+};
+/* Finds the next object in which `schema` differs from the copy, or returns false. It skips the
+ * blocks of entries that both share, so a small change costs little in a large dictionary. */
+bool kept_objects_next_change(const struct kept_objects *kept, const struct schema *schema,
+                              struct object_change *change);
 
 #endif

@@ -615,6 +615,7 @@ bool schema_next_database(const struct schema *schema, struct schema_cursor *cur
                           struct slice *name_out) {
     struct cow_map_place place = {cursor->block, cursor->at};
     const struct schema_entry *entry = cow_map_next(&schema->databases, &place);
+    schema->schemas->counts.listed++;
     *cursor = (struct schema_cursor){place.block, place.at, true};
     if (entry != NULL) *name_out = entry->database;
     return entry != NULL;
@@ -642,6 +643,7 @@ bool schema_next_table(const struct schema *schema, struct slice database,
     const struct schema_entry *entry = next_inside(&schema->tables, database, cursor);
     while (entry != NULL && entry_is_hidden(entry))
         entry = next_inside(&schema->tables, database, cursor);
+    schema->schemas->counts.listed++;
     if (entry != NULL) *name_out = entry->name;
     return entry != NULL;
 }
@@ -652,20 +654,69 @@ const struct table *schema_table_after(const struct schema *schema, uint64_t tab
     return entry_table(schema, cow_map_next(&schema->ids, &place));
 }
 
+static struct schema_cursor seek(const struct cow_map *cow_map, struct slice database,
+                                 struct slice name) {
+    struct schema_entry key = {.database = database, .name = name};
+    struct cow_map_place place = cow_map_seek(cow_map, &key);
+    return (struct schema_cursor){place.block, place.at, true};
+}
+
 struct schema_cursor schema_seek_object(const struct schema *schema, struct slice database,
                                         struct slice name) {
-    struct schema_entry key = {.database = database, .name = name};
-    struct cow_map_place place = cow_map_seek(&schema->objects, &key);
-    return (struct schema_cursor){place.block, place.at, true};
+    return seek(&schema->objects, database, name);
+}
+
+struct schema_cursor schema_seek_table(const struct schema *schema, struct slice database,
+                                       struct slice name) {
+    return seek(&schema->tables, database, name);
+}
+
+struct schema_cursor schema_seek_database(const struct schema *schema, struct slice name) {
+    return seek(&schema->databases, name, SLICE_EMPTY);
 }
 
 bool schema_next_object(const struct schema *schema, struct slice database,
                         struct schema_cursor *cursor, struct slice *name_out,
                         struct slice *bytes_out) {
     const struct schema_entry *object = next_inside(&schema->objects, database, cursor);
+    schema->schemas->counts.listed++;
     if (object == NULL) return false;
     *name_out = object->name;
     *bytes_out = object->bytes;
+    return true;
+}
+
+struct kept_objects {
+    struct cow_map objects;
+};
+
+struct kept_objects *kept_objects_open(struct arena *arena, struct chunk_source *source) {
+    struct kept_objects *kept = arena_new(arena, struct kept_objects);
+    cow_map_open(&kept->objects, source, COW_MAP_BY_NAME);
+    return kept;
+}
+
+void kept_objects_close(struct kept_objects *kept) { cow_map_close(&kept->objects); }
+
+void kept_objects_renew(struct kept_objects *kept, const struct schema *schema) {
+    cow_map_close(&kept->objects);
+    cow_map_copy(&kept->objects, &schema->objects);
+}
+
+bool kept_objects_next_change(const struct kept_objects *kept, const struct schema *schema,
+                              struct object_change *change) {
+    const struct cow_map *const maps[2] = {&kept->objects, &schema->objects};
+    struct cow_map_place places[2] = {{change->kept_cursor.block, change->kept_cursor.at},
+                                      {change->cursor.block, change->cursor.at}};
+    const struct schema_entry *entries[2];
+    if (!cow_map_next_difference(maps, places, entries)) return false;
+    const struct schema_entry *named = entries[entries[0] == NULL];
+    *change = (struct object_change){.database = named->database,
+                                     .name = named->name,
+                                     .before = entries[0] == NULL ? SLICE_EMPTY : entries[0]->bytes,
+                                     .after = entries[1] == NULL ? SLICE_EMPTY : entries[1]->bytes,
+                                     .kept_cursor = {places[0].block, places[0].at, true},
+                                     .cursor = {places[1].block, places[1].at, true}};
     return true;
 }
 

@@ -4,8 +4,9 @@
  *       later first wildcard before an earlier one, so '%' is last. Among equally specific hosts,
  *       named users come before the anonymous one. As in MySQL, a login uses the first account that
  *       matches.
- *   (ACCOUNT-2) The list has its own arena, and is rebuilt from scratch for each newer dictionary
- *       version.
+ *   (ACCOUNT-2) A newer dictionary version replaces only the accounts that it has changed. The old
+ *       ones stay in the list's arena. The list is rebuilt when that arena has doubled, when its
+ *       arrays are full, or after many changes at once.
  */
 #include "sql/catalog/account.h"
 
@@ -19,14 +20,19 @@
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
 
+#define DATABASE          SLICE_LITERAL("mysql")
+#define CHANGES_MAX       64 /* A rebuild is cheaper than many moves within the sorted array. */
+#define GARBAGE_BYTES_MIN (64 * KIB)
+
 struct account_list {
-    struct arena arena; /* It is reset whenever the list is rebuilt (ACCOUNT-2). */
-    struct account **accounts;
-    struct account **by_user; /* A chained hash table, keyed by user name. */
-    uint64_t *walks;          /* For each account, the last traversal that visited it. */
+    struct arena arena;           /* It is reset whenever the list is rebuilt (ACCOUNT-2). */
+    size_t built_bytes;           /* The size of the arena after the last rebuild. */
+    struct kept_objects *objects; /* The objects from which the accounts were decoded. */
+    struct account **accounts;    /* It has room for `capacity` accounts, a power of two. */
+    struct account **by_user;     /* A chained hash table, keyed by user name. */
     uint64_t walk;
-    uint32_t count, version, hash_mask;
-    bool has_password, has_lost_roles;
+    uint32_t count, capacity, version, password_count;
+    bool has_lost_roles;
 };
 
 /* ---- the stored format ---- */
@@ -441,10 +447,14 @@ void account_tidy(struct account *account) {
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source) {
     struct account_list *list = arena_new(arena, struct account_list);
     arena_open(&list->arena, source, 0);
+    list->objects = kept_objects_open(arena, source);
     return list;
 }
 
-void account_list_close(struct account_list *list) { arena_close(&list->arena); }
+void account_list_close(struct account_list *list) {
+    kept_objects_close(list->objects);
+    arena_close(&list->arena);
+}
 
 uint32_t account_list_version(const struct account_list *list) { return list->version; }
 
@@ -469,59 +479,131 @@ static int by_rank(const void *a, const void *b) {
 }
 
 static struct account **chain_of(const struct account_list *list, struct slice user) {
-    return &list->by_user[hash_bytes(user) & list->hash_mask];
+    return &list->by_user[hash_bytes(user) & (list->capacity - 1)];
 }
 
-/* Numbers the accounts, builds the hash table, and resolves each role to its account. */
-static void list_link(struct account_list *list) {
-    uint32_t chains = 1;
-    while (chains < list->count) chains *= 2;
-    list->hash_mask = chains - 1;
-    list->by_user = arena_alloc_zeroed(&list->arena, chains * sizeof *list->by_user);
-    list->walks = arena_alloc_zeroed(&list->arena, (list->count + 1) * sizeof *list->walks);
-    list->walk = 0;
-    for (uint32_t i = 0; i < list->count; i++) {
-        struct account *account = list->accounts[i], **chain = chain_of(list, account->user);
-        account->place = i;
-        account->next_of_hash = *chain;
-        *chain = account;
+static struct account *chain_find(const struct account_list *list, struct slice user,
+                                  struct slice host) {
+    struct account *account = list->count > 0 ? *chain_of(list, user) : NULL;
+    while (account != NULL &&
+           !(slice_equal(account->user, user) && slice_equal_nocase(account->host, host)))
+        account = account->next_of_hash;
+    return account;
+}
+
+/* Returns the index at which the account is in the list, or would be. */
+static uint32_t place_of(const struct account_list *list, const struct account *account) {
+    uint32_t low = 0, high = list->count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (is_before(list->accounts[middle], account))
+            low = middle + 1;
+        else
+            high = middle;
     }
-    for (uint32_t i = 0; i < list->count; i++) {
-        struct account *account = list->accounts[i];
-        for (uint32_t r = 0; r < account->role_count; r++) {
-            struct account_role *role = &account->roles[r];
-            role->account = account_list_find(list, role->user, role->host);
-            list->has_lost_roles |= role->account == NULL;
+    return low;
+}
+
+/* Returns NULL if the bytes are no account. */
+static struct account *list_decode(struct account_list *list, struct slice bytes) {
+    struct account *account = arena_new(&list->arena, struct account);
+    if (account_decode(bytes, &list->arena, account) != STATUS_OK) return NULL;
+    account->walk = arena_new(&list->arena, uint64_t);
+    return account;
+}
+
+static void list_insert(struct account_list *list, struct account *account, uint32_t place) {
+    struct account **at = &list->accounts[place], **chain = chain_of(list, account->user);
+    memmove(at + 1, at, (list->count++ - place) * sizeof *at);
+    *at = account;
+    account->next_of_hash = *chain;
+    *chain = account;
+    list->password_count += account->stored.size > 0;
+}
+
+static const struct account *list_remove_at(struct account_list *list, uint32_t place) {
+    struct account **at = &list->accounts[place], *account = *at;
+    struct account **chain = chain_of(list, account->user);
+    memmove(at, at + 1, (--list->count - place) * sizeof *at);
+    while (*chain != account) chain = &(*chain)->next_of_hash;
+    *chain = account->next_of_hash;
+    list->password_count -= account->stored.size > 0;
+    return account;
+}
+
+/* Resolves each of the account's roles to its own account. */
+static void roles_link(struct account_list *list, struct account *account) {
+    for (uint32_t i = 0; i < account->role_count; i++) {
+        struct account *role = chain_find(list, account->roles[i].user, account->roles[i].host);
+        account->roles[i].account = role;
+        if (role != NULL) role->may_be_granted = true;
+        list->has_lost_roles |= role == NULL;
+    }
+}
+
+static void roles_link_all(struct account_list *list) {
+    list->has_lost_roles = false;
+    for (uint32_t i = 0; i < list->count; i++) roles_link(list, list->accounts[i]);
+}
+
+static bool is_account(struct slice database, struct slice name) {
+    return slice_equal(database, DATABASE) && slice_has_prefix(name, ACCOUNT_PREFIX);
+}
+
+static void list_rebuild(struct account_list *list, const struct schema *schema) {
+    const struct schema_cursor first = schema_seek_object(schema, DATABASE, ACCOUNT_PREFIX);
+    struct schema_cursor cursor = first;
+    struct slice name, bytes;
+    uint32_t count = 0;
+    while (schema_next_object(schema, DATABASE, &cursor, &name, &bytes) &&
+           is_account(DATABASE, name))
+        count++;
+    arena_reset(&list->arena);
+    list->count = list->password_count = 0;
+    for (list->capacity = CHANGES_MAX; list->capacity < count + count / 4;) list->capacity *= 2;
+    list->accounts = arena_array(&list->arena, struct account *, list->capacity);
+    list->by_user = arena_alloc_zeroed(&list->arena, list->capacity * sizeof *list->by_user);
+    for (cursor = first; count > 0 && schema_next_object(schema, DATABASE, &cursor, &name, &bytes);
+         count--) {
+        struct account *account = list_decode(list, bytes);
+        if (account != NULL) list_insert(list, account, list->count);
+    }
+    qsort(list->accounts, list->count, sizeof *list->accounts, by_rank);
+    roles_link_all(list);
+    list->built_bytes = list->arena.used_bytes;
+}
+
+/* Applies the changes up to `schema`, or returns false if the list must be rebuilt (ACCOUNT-2). */
+static bool list_update(struct account_list *list, const struct schema *schema) {
+    uint32_t change_count = 0;
+    bool relinks = false;
+    for (struct object_change change = {0};
+         kept_objects_next_change(list->objects, schema, &change);) {
+        if (!is_account(change.database, change.name)) continue;
+        if (++change_count > CHANGES_MAX || list->count == list->capacity ||
+            list->arena.used_bytes > 2 * list->built_bytes + GARBAGE_BYTES_MIN)
+            return false;
+        const struct account *before = list_decode(list, change.before);
+        struct account *after = list_decode(list, change.after);
+        if (before != NULL) relinks |= list_remove_at(list, place_of(list, before))->may_be_granted;
+        if (after != NULL) {
+            list_insert(list, after, place_of(list, after));
+            roles_link(list, after);
         }
+        relinks |= list->has_lost_roles;
     }
+    if (relinks) roles_link_all(list);
+    return true;
 }
-
-/* ---- reading the list ---- */
-
-static bool has_prefix(struct slice name) { return slice_has_prefix(name, ACCOUNT_PREFIX); }
 
 void account_list_renew(struct account_list *list, const struct schema *schema) {
     if (schema_version(schema) <= list->version) return;
-    struct slice name, bytes, database = SLICE_LITERAL("mysql");
-    struct schema_cursor cursor = {0};
-    uint32_t count = 0;
-    while (schema_next_object(schema, database, &cursor, &name, &bytes)) count += has_prefix(name);
-    arena_reset(&list->arena);
-    list->accounts = arena_array(&list->arena, struct account *, count);
-    list->count = 0;
-    list->has_password = list->has_lost_roles = false;
+    if (!list_update(list, schema)) list_rebuild(list, schema);
+    kept_objects_renew(list->objects, schema);
     list->version = schema_version(schema);
-    cursor = (struct schema_cursor){0};
-    while (schema_next_object(schema, database, &cursor, &name, &bytes)) {
-        struct account *account = arena_new(&list->arena, struct account);
-        if (!has_prefix(name) || account_decode(bytes, &list->arena, account) != STATUS_OK)
-            continue;
-        list->accounts[list->count++] = account;
-        list->has_password |= account->stored.size > 0;
-    }
-    if (list->count > 0) qsort(list->accounts, list->count, sizeof *list->accounts, by_rank);
-    list_link(list);
 }
+
+/* ---- reading the list ---- */
 
 const struct account *account_list_at(const struct account_list *list, uint32_t place) {
     return place < list->count ? list->accounts[place] : NULL;
@@ -529,11 +611,7 @@ const struct account *account_list_at(const struct account_list *list, uint32_t 
 
 const struct account *account_list_find(const struct account_list *list, struct slice user,
                                         struct slice host) {
-    const struct account *account = list->count > 0 ? *chain_of(list, user) : NULL;
-    while (account != NULL &&
-           !(slice_equal(account->user, user) && slice_equal_nocase(account->host, host)))
-        account = account->next_of_hash;
-    return account;
+    return chain_find(list, user, host);
 }
 
 const struct account *account_list_find_active(const struct account_list *list, struct slice user,
@@ -544,29 +622,33 @@ const struct account *account_list_find_active(const struct account_list *list, 
 
 const struct account *account_list_match(const struct account_list *list, struct slice user,
                                          struct slice host) {
-    for (uint32_t i = 0; i < list->count; i++) {
-        const struct account *account = list->accounts[i];
-        bool is_user = account->user.size == 0 || slice_equal(account->user, user);
-        if (!is_user) continue;
-        if (slice_equal_nocase(account->host, host) ||
-            collation_like(COLLATION_ASCII_GENERAL_CI, host, account->host, '\\'))
-            return account;
+    const struct slice users[] = {user, SLICE_EMPTY};
+    const struct account *first = NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(users) && list->count > 0; i++) {
+        for (const struct account *account = *chain_of(list, users[i]); account != NULL;
+             account = account->next_of_hash) {
+            if (slice_equal(account->user, users[i]) &&
+                (first == NULL || is_before(account, first)) &&
+                (slice_equal_nocase(account->host, host) ||
+                 collation_like(COLLATION_ASCII_GENERAL_CI, host, account->host, '\\')))
+                first = account;
+        }
     }
-    return NULL;
+    return first;
 }
 
-bool account_list_has_password(const struct account_list *list) { return list->has_password; }
+bool account_list_has_password(const struct account_list *list) { return list->password_count > 0; }
 
 bool account_list_has_lost_roles(const struct account_list *list) { return list->has_lost_roles; }
 
 void account_walk_begin(struct account_list *list) { list->walk++; }
 
 bool account_walk_has(const struct account_list *list, const struct account *account) {
-    return list->walks[account->place] == list->walk;
+    return *account->walk == list->walk;
 }
 
 bool account_walk_visit(struct account_list *list, const struct account *account) {
     bool is_new = !account_walk_has(list, account);
-    list->walks[account->place] = list->walk;
+    *account->walk = list->walk;
     return is_new;
 }

@@ -1,8 +1,8 @@
 /* account.h: user accounts and roles, their grants, and each SQL daemon's list of them.
  *
  * An account is an object of the dictionary, named "account/user@host" in the database `mysql`. A
- * SQL daemon decodes the whole list again when it sees a newer dictionary version. A pointer into
- * the list is therefore valid only until the fiber waits or the list is renewed.
+ * SQL daemon renews its list when it sees a newer dictionary version, which may move any account. A
+ * pointer into the list is therefore valid only until the fiber waits or the list is renewed.
  * sql/catalog/README.md has the design.
  */
 #ifndef SQL_CATALOG_ACCOUNT_H
@@ -105,7 +105,9 @@ struct account {
     /* The password history, oldest first, including the current one. */
     struct account_password *past;
     uint32_t past_count;
-    uint32_t place;               /* The account's index in its list. */
+    /* The remaining fields are set only in the SQL daemon's account_list. */
+    bool may_be_granted;          /* If this is false, no account has this one as a role. */
+    uint64_t *walk;               /* The last traversal that has visited the account. */
     struct account *next_of_hash; /* The list's hash chain. */
 };
 
@@ -125,8 +127,8 @@ bool account_is_verifiable(const struct account *account);
 struct account_list;
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source);
 void account_list_close(struct account_list *list);
-/* Decodes the accounts again if `schema` is newer than the list. That invalidates all pointers into
- * the list. */
+/* Decodes the changed accounts if `schema` is newer than the list. That invalidates all pointers
+ * into the list. */
 void account_list_renew(struct account_list *list, const struct schema *schema);
 uint32_t account_list_version(const struct account_list *list);
 /* Returns the account at an index, or NULL past the end. The most specific host comes first, which

@@ -189,8 +189,14 @@ const char *definer_find_object(struct session *session, const struct account_na
         struct schema_cursor objects = {0};
         struct slice bytes;
         while (found == NULL &&
-               schema_next_object(session->schema, entry.schema, &objects, &entry.object, &bytes))
-            found = defined_object(session, definer, &entry, bytes);
+               schema_next_object(session->schema, entry.schema, &objects, &entry.object, &bytes)) {
+            /* No account has a definer, and "account0" is the first name after all of theirs. */
+            if (has_prefix(entry.object, ACCOUNT_PREFIX))
+                objects =
+                    schema_seek_object(session->schema, entry.schema, SLICE_LITERAL("account0"));
+            else
+                found = defined_object(session, definer, &entry, bytes);
+        }
     }
     frame_pop(session);
     return found;

@@ -140,11 +140,10 @@ static enum status events_of(struct event_list *list, struct slice database) {
 
 enum status info_events(struct info_row *row) {
     struct event_list list = {.row = row};
-    struct schema_cursor cursor = {0};
+    struct info_walk walk = {0};
     struct slice database;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && schema_next_database(row->session->schema, &cursor, &database))
-        if (row->database.size == 0 || slice_equal(row->database, database))
-            status = events_of(&list, database);
+    while (status == STATUS_OK && info_walk_next(row, &walk, &database))
+        status = events_of(&list, database);
     return status;
 }

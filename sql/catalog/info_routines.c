@@ -42,7 +42,9 @@ static bool has_prefix(struct slice key, enum ast_routine_kind kind, struct aren
 static enum status each_of_database(struct info_row *row, struct slice database,
                                     on_routine *visit) {
     struct session *session = row->session;
-    struct schema_cursor cursor = {0};
+    /* The functions come before the procedures, and both after the accounts. */
+    struct schema_cursor cursor = schema_seek_object(
+        session->schema, database, routine_key(row->arena, AST_FUNCTION, SLICE_EMPTY));
     struct slice key, bytes;
     enum status status = STATUS_OK;
     while (status == STATUS_OK &&
@@ -58,14 +60,11 @@ static enum status each_of_database(struct info_row *row, struct slice database,
 }
 
 static enum status each_routine(struct info_row *row, on_routine *visit) {
-    struct schema_cursor cursor = {0};
+    struct info_walk walk = {0};
     struct slice database;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && schema_next_database(row->session->schema, &cursor, &database)) {
-        if (row->database.size > 0 && !slice_equal(row->database, database)) continue;
-        if (!info_wants(row, database, SLICE_EMPTY)) continue;
-        status = each_of_database(row, database, visit);
-    }
+    while (status == STATUS_OK && info_walk_next(row, &walk, &database))
+        if (info_wants(row, database, SLICE_EMPTY)) status = each_of_database(row, database, visit);
     return status;
 }
 
@@ -218,12 +217,14 @@ static enum status row_of_trigger(struct info_row *row, struct slice database,
 
 static enum status triggers_of_database(struct info_row *row, struct slice database) {
     struct session *session = row->session;
-    struct schema_cursor cursor = {0};
-    struct slice key, bytes;
+    struct info_walk walk = {.database = database,
+                             .prefix = routine_key(row->arena, AST_TRIGGER, SLICE_EMPTY)};
+    struct slice table, bytes;
     enum status status = STATUS_OK;
-    while (schema_next_object(session->schema, database, &cursor, &key, &bytes)) {
+    while (info_walk_next(row, &walk, &table)) {
         struct stored_triggers triggers;
-        if (!has_prefix(key, AST_TRIGGER, row->arena)) continue;
+        const struct slice key = routine_key(row->arena, AST_TRIGGER, table);
+        if (!schema_object(session->schema, database, key, &bytes)) continue;
         triggers_decode(arena_copy(row->arena, bytes), row->arena, &triggers);
         for (uint32_t i = 0; i < triggers.count && status == STATUS_OK; i++) {
             uint64_t held = privilege_table(session, database, triggers.items[i].table);
@@ -236,12 +237,10 @@ static enum status triggers_of_database(struct info_row *row, struct slice datab
 }
 
 enum status info_triggers(struct info_row *row) {
-    struct schema_cursor cursor = {0};
+    struct info_walk walk = {0};
     struct slice database;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && schema_next_database(row->session->schema, &cursor, &database))
-        if ((row->database.size == 0 || slice_equal(row->database, database)) &&
-            info_wants(row, database, SLICE_EMPTY))
-            status = triggers_of_database(row, database);
+    while (status == STATUS_OK && info_walk_next(row, &walk, &database))
+        if (info_wants(row, database, SLICE_EMPTY)) status = triggers_of_database(row, database);
     return status;
 }

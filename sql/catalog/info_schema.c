@@ -6,8 +6,11 @@
  */
 #include "sql/catalog/info_schema.h"
 
+#include <stdlib.h>
+
 #include "base/utf8.h"
 #include "row/text/collation.h"
+#include "row/text/name_case.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
@@ -120,14 +123,15 @@ static enum status virtual_rows(const struct virtual_table *base,
                            .emit = reader->emit,
                            .to = reader->to,
                            .columns = reader->columns,
-                           .wants = reader->wants};
+                           .wants = reader->wants,
+                           .limits = reader->limits};
     return info_schema_rows(base, &row);
 }
 
 /* The names of the columns that hold the database or the table that a row describes. */
 static const char *const database_names[] = {
     "TABLE_SCHEMA",    "CONSTRAINT_SCHEMA",   "INDEX_SCHEMA", "TRIGGER_SCHEMA", "ROUTINE_SCHEMA",
-    "SPECIFIC_SCHEMA", "EVENT_OBJECT_SCHEMA", "SCHEMA_NAME",  "OBJECT_SCHEMA"};
+    "SPECIFIC_SCHEMA", "EVENT_OBJECT_SCHEMA", "SCHEMA_NAME",  "OBJECT_SCHEMA",  "EVENT_SCHEMA"};
 static const char *const table_names[] = {"TABLE_NAME", "EVENT_OBJECT_TABLE", "OBJECT_NAME"};
 
 static uint64_t columns_named(const struct table_definition *definition, const char *const *names,
@@ -168,7 +172,7 @@ enum status info_schema_rows(const struct virtual_table *base, struct info_row *
     row->definition = base->definition;
     row->count = base->definition->column_count;
     row->values = arena_array(row->arena, struct value, row->count);
-    if (row->wants != NULL) {
+    if (row->wants != NULL || row->limits != NULL) {
         row->database_columns =
             columns_named(base->definition, database_names, ARRAY_COUNT(database_names));
         row->table_columns = columns_named(base->definition, table_names, ARRAY_COUNT(table_names));
@@ -337,4 +341,109 @@ enum status info_emit(struct info_row *row) {
     if (row->definition != NULL) row_collate(row);
     row->at = 0;
     return row->emit(row->to, row->values);
+}
+
+/* ---- seeking in the dictionary ---- */
+
+static int by_bytes(const void *a, const void *b) {
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+void info_names_sort(struct info_names *names) {
+    uint32_t kept = 0;
+    qsort(names->items, names->count, sizeof *names->items, by_bytes);
+    for (uint32_t i = 0; i < names->count; i++)
+        if (kept == 0 || !slice_equal(names->items[kept - 1], names->items[i]))
+            names->items[kept++] = names->items[i];
+    names->count = kept;
+}
+
+/* Cuts a LIKE pattern off at its first wildcard, and removes its escapes. Returns whether it had a
+ * wildcard. */
+static bool pattern_cut(struct slice *pattern, struct arena *arena) {
+    struct buffer prefix = buffer_of(arena);
+    size_t at = 0;
+    for (; at < pattern->size && pattern->data[at] != '%' && pattern->data[at] != '_'; at++) {
+        if (pattern->data[at] == '\\' && at + 1 < pattern->size) at++;
+        buffer_append_byte(&prefix, pattern->data[at]);
+    }
+    const bool has_wildcard = at < pattern->size;
+    *pattern = buffer_slice(&prefix);
+    return has_wildcard;
+}
+
+/* The dictionary is sorted by bytes, so it serves only a binary collation, or the one that ignores
+ * case where all stored names are folded (NAME-CASE-1). */
+static bool names_of_column(struct info_row *row, uint32_t column, struct info_names *out) {
+    const uint16_t collation = row->definition->columns[column].type.collation;
+    const bool folds =
+        collation == COLLATION_UTF8MB3_TOLOWER_CI && row->session->server->folds_names;
+    struct virtual_texts texts;
+    if ((collation != COLLATION_UTF8MB3_BIN && !folds) || !row->limits(row->to, column, &texts))
+        return false;
+    *out = (struct info_names){texts.items, texts.count, false};
+    for (struct slice *name = out->items; name < out->items + out->count; name++) {
+        if (name->size > NAME_FOLDED_BYTES_MAX || !utf8_is_valid(*name)) return false;
+        if (texts.is_pattern) out->are_prefixes = pattern_cut(name, row->arena);
+        /* An equality ignores trailing spaces, which no name of a client has. */
+        while (!texts.is_pattern && name->size > 0 && name->data[name->size - 1] == ' ')
+            name->size--;
+        if (folds) *name = name_fold(*name, row->arena);
+    }
+    info_names_sort(out);
+    return true;
+}
+
+static struct info_names names_of_one(struct info_row *row, struct slice name) {
+    struct slice *item = arena_new(row->arena, struct slice);
+    *item = name;
+    return (struct info_names){item, 1, name.size == 0};
+}
+
+bool info_names_of(struct info_row *row, uint64_t mask, struct info_names *names_out) {
+    for (uint32_t i = 0; row->limits != NULL && i < MIN(row->count, 64u); i++)
+        if ((mask >> i & 1) != 0 && names_of_column(row, i, names_out)) return true;
+    *names_out = names_of_one(row, SLICE_EMPTY);
+    return false;
+}
+
+/* Returns the next name of the walk's kind. A cursor that has not begun starts at `from`. */
+static bool walk_step(const struct schema *schema, struct info_walk *walk, struct slice from,
+                      struct slice *name_out) {
+    struct schema_cursor *cursor = &walk->cursor;
+    struct slice bytes;
+    if (walk->database.size == 0) {
+        if (!cursor->is_begun) *cursor = schema_seek_database(schema, from);
+        return schema_next_database(schema, cursor, name_out);
+    }
+    if (walk->prefix.size == 0) {
+        if (!cursor->is_begun) *cursor = schema_seek_table(schema, walk->database, from);
+        return schema_next_table(schema, walk->database, cursor, name_out);
+    }
+    if (!cursor->is_begun) *cursor = schema_seek_object(schema, walk->database, from);
+    return schema_next_object(schema, walk->database, cursor, name_out, &bytes);
+}
+
+bool info_walk_next(struct info_row *row, struct info_walk *walk, struct slice *name_out) {
+    const bool is_inside = walk->database.size > 0;
+    struct info_names *names = is_inside ? &row->tables : &row->databases;
+    const struct slice only = is_inside ? row->table : row->database;
+    if (names->items == NULL && only.size > 0) *names = names_of_one(row, only);
+    if (names->items == NULL)
+        info_names_of(row, is_inside ? row->table_columns : row->database_columns, names);
+    for (; walk->at < names->count; walk->at++, walk->cursor.is_begun = false) {
+        uint8_t bytes[2 * NAME_FOLDED_BYTES_MAX];
+        struct writer writer = writer_of(bytes, sizeof bytes);
+        writer_bytes(&writer, walk->prefix);
+        writer_bytes(&writer, names->items[walk->at]);
+        const struct slice from = writer_written(&writer);
+        struct slice found;
+        waiter_count(row->session->waiter, from.size);
+        if (writer.failed || !walk_step(row->session->schema, walk, from, &found)) continue;
+        if (names->are_prefixes ? slice_has_prefix(found, from) : slice_equal(found, from)) {
+            *name_out = slice_part(found, walk->prefix.size, found.size);
+            return true;
+        }
+    }
+    return false;
 }

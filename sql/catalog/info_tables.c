@@ -40,10 +40,10 @@ typedef enum status on_database(struct info_row *row, struct slice database);
 
 static enum status each_database(struct info_row *row, on_database *visit) {
     struct session *session = row->session;
-    struct schema_cursor cursor = {0};
+    struct info_walk walk = {0};
     struct slice name;
     enum status status = visit(row, SLICE_LITERAL("information_schema"));
-    while (status == STATUS_OK && schema_next_database(session->schema, &cursor, &name)) {
+    while (status == STATUS_OK && info_walk_next(row, &walk, &name)) {
         bool is_asked = info_wants(row, name, SLICE_EMPTY);
         if (is_asked && privilege_sees_database(session, name)) status = visit(row, name);
     }
@@ -57,6 +57,10 @@ static enum status each_database(struct info_row *row, on_database *visit) {
 static bool is_wanted(const struct info_row *row, struct slice database) {
     return row->database.size == 0 || slice_equal(row->database, database) ||
            (catalog_is_virtual(database) && slice_equal_nocase(row->database, database));
+}
+
+static bool may_list(struct info_row *row, struct slice database) {
+    return is_wanted(row, database) && info_wants(row, database, SLICE_EMPTY);
 }
 
 static bool may_see(struct info_row *row, struct slice database, struct slice name) {
@@ -74,7 +78,7 @@ static bool is_hidden_from_dump(const struct info_row *row) {
 }
 
 static enum status each_virtual(struct info_row *row, struct slice database, info_on_table *visit) {
-    if (is_hidden_from_dump(row)) return STATUS_OK;
+    if (is_hidden_from_dump(row) || !may_list(row, database)) return STATUS_OK;
     const struct virtual_table *table;
     enum status status = STATUS_OK;
     for (uint32_t i = 0;
@@ -89,34 +93,20 @@ static enum status each_virtual(struct info_row *row, struct slice database, inf
     return status;
 }
 
-/* Finds the database's next view in the order of names. Returns false after the last. */
-static bool next_view(const struct schema *schema, struct slice database,
-                      struct schema_cursor *cursor, struct slice *name_out) {
-    const struct slice prefix = VIEW_PREFIX;
-    struct slice key, bytes;
-    while (schema_next_object(schema, database, cursor, &key, &bytes)) {
-        bool is_view = key.size > prefix.size && slice_has_prefix(key, prefix);
-        if (!is_view) continue;
-        *name_out = slice_part(key, prefix.size, key.size);
-        return true;
-    }
-    return false;
-}
-
 /* Visits the tables and views of a database, merged in the order of their names. */
 static enum status each_named(struct info_row *row, struct slice database, info_on_table *visit) {
-    const struct schema *schema = row->session->schema;
-    struct schema_cursor tables = {0}, views = {0};
+    struct info_walk tables = {.database = database};
+    struct info_walk views = {.database = database, .prefix = VIEW_PREFIX};
     struct slice table, view;
-    bool has_table = schema_next_table(schema, database, &tables, &table);
-    bool has_view = next_view(schema, database, &views, &view);
+    bool has_table = info_walk_next(row, &tables, &table);
+    bool has_view = info_walk_next(row, &views, &view);
     enum status status = STATUS_OK;
     while (status == STATUS_OK && (has_table || has_view)) {
         bool is_view = has_view && (!has_table || slice_compare(view, table) < 0);
         if (is_view) {
             if (may_see(row, database, view))
                 status = visit(row, view_definition(row->session, database, view), NULL);
-            has_view = next_view(schema, database, &views, &view);
+            has_view = info_walk_next(row, &views, &view);
         } else {
             /* A system table is shown only to a SHOW that names it, so dumps leave it out. */
             bool is_listed =
@@ -125,7 +115,7 @@ static enum status each_named(struct info_row *row, struct slice database, info_
                                            ? unfinished_find_visible(row->session, database, table)
                                            : NULL;
             if (base != NULL) status = visit(row, base->definition, base);
-            has_table = schema_next_table(schema, database, &tables, &table);
+            has_table = info_walk_next(row, &tables, &table);
         }
     }
     return status;
@@ -143,7 +133,7 @@ static bool lists_built_in(struct info_row *row, struct slice database) {
 
 static enum status each_built_in(struct info_row *row, info_on_table *visit) {
     enum status status = each_virtual(row, SLICE_LITERAL("performance_schema"), visit);
-    const bool lists_sys = lists_built_in(row, SYS_DATABASE);
+    const bool lists_sys = may_list(row, SYS_DATABASE) && lists_built_in(row, SYS_DATABASE);
     struct slice view;
     for (uint32_t i = 0;
          lists_sys && status == STATUS_OK && (view = built_in_view_name(i)).size > 0; i++)
@@ -156,14 +146,14 @@ static enum status each_built_in(struct info_row *row, info_on_table *visit) {
 
 enum status info_each_table(struct info_row *row, info_on_table *visit) {
     struct session *session = row->session;
-    struct schema_cursor databases = {0};
+    struct info_walk databases = {0};
     struct slice name;
     const struct table *own = temporary_find(session, row->database, row->table);
     /* Only a SHOW that names a temporary table sees it. */
     if (own != NULL) return visit(row, own->definition, own);
     enum status status = each_virtual(row, SLICE_LITERAL("information_schema"), visit);
-    while (status == STATUS_OK && schema_next_database(session->schema, &databases, &name)) {
-        if (!is_wanted(row, name) || !info_wants(row, name, SLICE_EMPTY)) continue;
+    while (status == STATUS_OK && info_walk_next(row, &databases, &name)) {
+        if (!may_list(row, name)) continue;
         status = each_named(row, name, visit);
         if (status == STATUS_OK && slice_equal(name, SYSTEM_DATABASE))
             status = each_virtual(row, name, visit);

@@ -147,9 +147,9 @@ static enum variable next(const struct schema *schema, struct schema_cursor *cur
                           struct persisted *out) {
     const struct slice prefix = PERSISTED_PREFIX;
     struct slice name, bytes;
-    while (schema_next_object(schema, SYSTEM_DATABASE, cursor, &name, &bytes)) {
-        bool is_one = name.size > prefix.size && slice_has_prefix(name, prefix);
-        if (!is_one) continue;
+    if (!cursor->is_begun) *cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);
+    while (schema_next_object(schema, SYSTEM_DATABASE, cursor, &name, &bytes) &&
+           slice_has_prefix(name, prefix)) {
         enum variable variable = variable_find(slice_part(name, prefix.size, name.size));
         if (variable == VARIABLE_COUNT || variable_info(variable)->change == VARIABLE_FIXED)
             continue;

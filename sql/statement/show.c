@@ -162,7 +162,8 @@ struct projection {
     uint16_t like_collation;
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
-    bool (*wants)(void *to, const struct value *values, uint64_t known); /* It may be NULL. */
+    bool (*wants)(void *to, const struct value *values, uint64_t known);  /* It may be NULL. */
+    bool (*limits)(void *to, uint32_t column, struct virtual_texts *out); /* It may be NULL. */
     void *to;
 };
 
@@ -249,6 +250,22 @@ static bool projection_wants_variable(void *context, const struct value *values,
            (projection->wants == NULL || projection->wants(projection->to, values, known));
 }
 
+/* Limits a column of the source by the statement's LIKE or WHERE. */
+static bool projection_limits(void *context, uint32_t source, struct virtual_texts *texts_out) {
+    const struct projection *projection = context;
+    const struct show_list *list = projection->show->list;
+    if (projection->show->ast->has_like && list->columns[like_column(list)].source == source) {
+        struct slice *pattern = arena_new(projection->show->session->frame->arena, struct slice);
+        *pattern = projection->like;
+        *texts_out = (struct virtual_texts){pattern, 1, true};
+        return true;
+    }
+    for (uint32_t i = 0; projection->limits != NULL && i < list->column_count; i++)
+        if (list->columns[i].source == source)
+            return projection->limits(projection->to, i, texts_out);
+    return false;
+}
+
 static const struct virtual_table *source_of(const struct show *show) {
     const struct virtual_table *source =
         info_schema_find(show->session->server->info, slice_of_text(show->list->source_database),
@@ -270,6 +287,7 @@ static enum status projection_rows(struct projection *projection) {
     struct info_row row = {.session = show->session,
                            .emit = projection_emit,
                            .to = projection,
+                           .limits = projection_limits,
                            .database = show->database,
                            .table = show->table};
     if (show->list->kind == AST_SHOW_VARIABLES) row.wants = projection_wants_variable;
@@ -356,8 +374,11 @@ static enum status virtual_rows(const struct virtual_table *base,
                                 const struct virtual_reader *reader) {
     const struct show_virtual *table =
         CONTAINER_OF((struct virtual_table *)base, struct show_virtual, base);
-    struct projection projection = {
-        .show = table->show, .emit = reader->emit, .wants = reader->wants, .to = reader->to};
+    struct projection projection = {.show = table->show,
+                                    .emit = reader->emit,
+                                    .wants = reader->wants,
+                                    .limits = reader->limits,
+                                    .to = reader->to};
     CHECK(reader->session == table->show->session);
     return projection_rows(&projection);
 }

@@ -42,6 +42,7 @@ sql_pool_lib = static_library('sql_pool', 'sql_pool.c', 'exec_world.c', 'session
 sql_pool_tests = {
     'plan': ['access', 'estimates', 'plan', 'push', 'rules', 'verify'],
     'exec': ['exec', 'spill'],
+    'catalog': ['seek'],
     'keys': ['batch'],
     'statement': ['atomic', 'distance', 'early_parents', 'kill', 'pipeline', 'prepared', 'table_lock'],
 }
