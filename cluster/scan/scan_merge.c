@@ -174,9 +174,12 @@ static bool heap_advance(struct scan *scan) {
 
 bool scan_has_row_cursors(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
+    /* A loose scan that resumes after a row may return another one of its range, which does no harm
+     * (PARTICIPANT-SKIP-1). */
     return spec->lock_mode == LOCK_NONE && spec->position_kind == POSITION_RANGES &&
-           !spec->is_collected && spec->prefix_parts == 0 && scan->entries_of == NULL &&
-           (spec->flags & READ_ONE_OF_EACH) == 0 && !scan->keeps_program &&
+           !spec->is_collected && scan->entries_of == NULL &&
+           (spec->prefix_parts > 0 || (spec->flags & READ_ONE_OF_EACH) == 0) &&
+           !scan->keeps_program &&
            !index_has_key_list(&spec->table->definition->indexes[spec->index]);
 }
 
@@ -215,7 +218,8 @@ bool scan_merge_is_ahead(struct scan *scan) {
     struct scan_cursor bound;
     /* A scan that reads ahead needs all rows, and its requests should leave early. */
     if (scan->merge != MERGE_BY_KEY || scan->spec.reads_ahead || scan->unites_parts ||
-        !scan_has_row_cursors(scan) || !scan_find_bound(scan, &bound))
+        scan->spec.prefix_parts > 0 || !scan_has_row_cursors(scan) ||
+        !scan_find_bound(scan, &bound))
         return false;
     bool is_ahead = false;
     for (uint32_t i = scan->part_first; i < scan->part_end; i++) {

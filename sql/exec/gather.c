@@ -16,6 +16,9 @@
  *       or a warning.
  *   (GATHER-3) A batch has no key for a row that will not read the subquery, and in a statement
  *       that locks, for none that may not. Such a row sends its own request if it does read it.
+ *   (GATHER-4) For a lookup join, the batch joins its rows with those of the gathered tables below
+ *       that join, and fetches the keys of the result. It evaluates no condition, so it may fetch
+ *       too much. The join finds its rows by their keys, and sends a request if a key is missing.
  *   - If a batch finds more than FOUND_BYTES_MAX, each run sends its own request, and the next
  *     batch is smaller.
  */
@@ -24,11 +27,17 @@
 #include "base/grow.h"
 #include "sql/exec/lookup_batch.h"
 #include "sql/expr/node.h"
+#include "sql/plan/cost.h"
 
 #define FOUND_BYTES_MAX (2u << 20) /* most bytes that one scan prefetches for a batch */
+#define JOINED_ROWS_MAX 8192       /* most rows of a batch whose keys a lookup join prefetches */
 
 struct gathered {
-    const struct plan_node *node;
+    const struct plan_node *node; /* a scan or a lookup join */
+    uint32_t below; /* For a lookup join, the index of the next gathered node among its inputs. */
+    struct outer_batch outer; /* the rows whose keys were fetched */
+    struct lookup_keys keys;
+    uint64_t limit;                    /* the value of the scan's limit, or 0 if it has none */
     const struct plan_apply *subquery; /* the subquery that has the scan; NULL in a lateral join */
     bool *is_skipped;                  /* for each row of the batch (GATHER-3) */
     struct lookup_result found;
@@ -40,23 +49,46 @@ struct gatherer {
     uint32_t at; /* next row of the batch */
     uint32_t scan_count, scan_capacity;
     struct gathered *scans;
+    uint64_t *key_slots; /* the set of slots that the keys of the lookup joins read, or NULL */
     struct scan_source source; /* the locked table row from which the current outer row came */
     bool has_batch;
 };
+
+/* Returns the index of the next node below a lookup join that the plan lists, or UINT32_MAX if the
+ * gatherer has left that node out. */
+static uint32_t gathered_below(const struct gatherer *gatherer, const struct plan_node *lookup,
+                               struct plan_node *const *listed, uint32_t listed_count) {
+    for (const struct plan_node *node = lookup->input; node != NULL; node = node->input) {
+        if (plan_scan_of(node) == NULL) continue;
+        for (uint32_t i = gatherer->scan_count; i-- > 0;)
+            if (gatherer->scans[i].node == node) return i;
+        for (uint32_t i = 0; i < listed_count; i++)
+            if (listed[i] == node) return UINT32_MAX;
+    }
+    return UINT32_MAX;
+}
 
 static void gatherer_add(struct gatherer *gatherer, struct execution *execution,
                          struct plan_node *const *nodes, uint32_t count,
                          const struct plan_apply *subquery) {
     for (uint32_t i = 0; i < count; i++) {
-        const struct plan_scan *scan = nodes[i]->scan;
+        const struct plan_scan *scan = plan_scan_of(nodes[i]);
+        const bool is_join = nodes[i]->kind == PLAN_LOOKUP;
         /* A query in a stored function may get its locks from the calling statement
          * (PLAN-GATHER-4). */
-        const bool is_one_key = access_is_batched(scan->path) && scan->limit == NULL;
+        const bool is_one_key = access_is_batched(scan->path) && scan->limit == NULL && !is_join;
         if (!scan->is_gathered || (!is_one_key && exec_locks_rows(execution))) continue;
+        const uint32_t below = is_join ? gathered_below(gatherer, nodes[i], nodes, i) : 0;
+        if (below == UINT32_MAX) continue;
+        if (is_join && gatherer->key_slots == NULL)
+            gatherer->key_slots = arena_alloc_zeroed(
+                execution->arena,
+                (execution->context->plan->slot_count / 64 + 1) * sizeof(uint64_t));
+        if (is_join) access_path_slots(scan->path, gatherer->key_slots);
         gatherer->scans = array_grow(execution->arena, gatherer->scans, gatherer->scan_count,
                                      &gatherer->scan_capacity, sizeof *gatherer->scans);
         gatherer->scans[gatherer->scan_count++] =
-            (struct gathered){.node = nodes[i], .subquery = subquery};
+            (struct gathered){.node = nodes[i], .below = below, .subquery = subquery};
     }
 }
 
@@ -165,52 +197,111 @@ static bool keys_find_silently(struct lookup_keys *lookup_keys,
     return status == STATUS_OK && trial.raised.warning_count == 0 && trial.raised.error.number == 0;
 }
 
+/* Appends those of the slots to the store's list that the key of a lookup join reads. */
+static uint32_t key_slots_add(const struct gatherer *gatherer, const uint32_t *slots,
+                              uint32_t slot_count, uint32_t *list_out) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < slot_count; i++)
+        if ((gatherer->key_slots[slots[i] / 64] & BIT(slots[i] % 64)) != 0)
+            list_out[count++] = slots[i];
+    return count;
+}
+
+/* Stores the rows that may come out of a gathered node, for the lookup join above it (GATHER-4).
+ * Returns STATUS_TOO_LARGE if they are too many. */
+static enum status rows_join(const struct gatherer *gatherer, struct execution *execution,
+                             const struct gathered *below, struct row_store *rows_out) {
+    const struct plan_node *node = below->node;
+    const struct plan_node *table = node->kind == PLAN_LOOKUP ? node->inner : node;
+    const enum plan_join_kind kind = node->kind == PLAN_LOOKUP ? node->join->kind : JOIN_INNER;
+    const struct row_store *outer = &below->outer.rows;
+    struct arena *arena = gatherer->outer_batch.arena;
+    const size_t bytes_max = arena->used_bytes + FOUND_BYTES_MAX;
+    uint32_t *slots = arena_array(arena, uint32_t, outer->slot_count + table->slot_count + 1);
+    uint32_t count = key_slots_add(gatherer, outer->slots, outer->slot_count, slots);
+    count += key_slots_add(gatherer, table->slots, table->slot_count, slots + count);
+    row_store_open(rows_out, arena, slots, count);
+    for (uint32_t row = 0; row < outer->count; row++) {
+        const struct scan_batch found = lookup_result_rows(&below->found, row);
+        const uint32_t match_count = kind == JOIN_INNER || kind == JOIN_LEFT ? found.count : 0;
+        for (uint32_t i = 0; i < MAX(match_count, (uint32_t)(kind != JOIN_INNER)); i++) {
+            if (rows_out->count == JOINED_ROWS_MAX || arena->used_bytes > bytes_max)
+                return STATUS_TOO_LARGE;
+            row_store_load(outer, row, execution->slots);
+            exec_null_slots(execution, table);
+            if (i < match_count)
+                row_scatter(table->scan->output, found.rows[i].bytes, table->scan->output_slots,
+                            arena, execution->slots);
+            row_store_add(rows_out, execution->slots, execution->context->waiter);
+            const enum status status = exec_yield(execution);
+            if (status != STATUS_OK) return status;
+        }
+    }
+    return STATUS_OK;
+}
+
 /* Fetches the rows that one scan will read for the whole batch. If they are too many, or GATHER-2
- * or PLAN-GATHER-5 forbids the batch, found->is_whole is false. */
-static enum status scan_gather(struct gatherer *gatherer, struct execution *execution,
-                               const struct plan_scan *scan, struct lookup_result *found) {
-    const struct outer_batch *outer_batch = &gatherer->outer_batch;
+ * or PLAN-GATHER-5 forbids the batch, found.is_whole stays false. */
+static enum status scan_gather(struct gathered *gathered, struct execution *execution) {
+    const struct outer_batch *outer_batch = &gathered->outer;
+    const struct plan_scan *scan = plan_scan_of(gathered->node);
+    struct lookup_result *found = &gathered->found;
+    struct lookup_keys *keys = &gathered->keys;
     struct plan_scan batched = *scan;
     struct access_positions positions;
-    struct lookup_keys lookup_keys;
     struct scan *open;
-    uint64_t limit;
-    *found = (struct lookup_result){0};
-    enum status status = exec_count(execution, scan->limit, 1, &limit);
-    if (status != STATUS_OK || limit != 1) return status;
-    if (!keys_find_silently(&lookup_keys, outer_batch, execution, scan->path) ||
-        (scan->limit != NULL && lookup_keys.has_lists))
+    enum status status = exec_count(execution, scan->limit, 0, &gathered->limit);
+    const uint64_t limit = gathered->limit;
+    const bool has_few_rows =
+        access_is_batched(scan->path) && scan->path->rows <= GATHERED_ROWS_MAX;
+    if (status != STATUS_OK || (scan->limit != NULL && limit != 1 && !has_few_rows)) return status;
+    if (!keys_find_silently(keys, outer_batch, execution, scan->path) ||
+        (keys->has_lists && (scan->limit != NULL || gathered->node->kind == PLAN_LOOKUP)))
         return STATUS_OK;
-    if (lookup_keys.request_count == 0) {
-        found->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
+    if (keys->request_count == 0) {
+        found->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count + 1);
         memset(found->groups, 0xff, outer_batch->rows.count * sizeof *found->groups);
         found->is_whole = true;
         return STATUS_OK;
     }
     batched.limit = NULL;
-    batched.is_one_enough = scan->limit != NULL;
+    batched.is_one_enough |= limit == 1;
     batched.is_descending = scan->is_descending && batched.is_one_enough;
-    access_pack(&lookup_keys.positions, outer_batch->arena, &positions);
-    const struct scan_run run = {
-        .positions = &positions, .order = scan->order, .arena = outer_batch->arena};
+    access_pack(&keys->positions, outer_batch->arena, &positions);
+    const struct scan_run run = {.positions = &positions,
+                                 .order = gathered->node->kind == PLAN_LOOKUP ? SCAN_USUAL_ORDER
+                                                                              : scan->order,
+                                 .arena = outer_batch->arena};
     status = exec_scan_start(execution, &batched, &run, &open);
     if (status != STATUS_OK) return status;
-    status = lookup_result_take(found, &lookup_keys, outer_batch, open);
+    status = lookup_result_take(found, keys, outer_batch, open);
     scan_close(open);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
     if (found->is_whole && scan->is_descending != batched.is_descending) reverse(found);
     return STATUS_OK;
 }
 
-static enum status batch_begin(struct gatherer *gatherer, struct execution *execution) {
-    for (uint32_t i = 0; i < gatherer->scan_count; i++) {
-        struct gathered *gathered = &gatherer->scans[i];
-        enum status status = rows_choose(gathered, &gatherer->outer_batch, execution);
-        if (status == STATUS_OK)
-            status = scan_gather(gatherer, execution, gathered->node->scan, &gathered->found);
-        if (status != STATUS_OK) return status;
+static enum status gathered_fetch(struct gatherer *gatherer, struct execution *execution,
+                                  struct gathered *gathered) {
+    const struct gathered *below = &gatherer->scans[gathered->below];
+    enum status status;
+    gathered->outer = gatherer->outer_batch;
+    gathered->found = (struct lookup_result){0};
+    if (gathered->node->kind == PLAN_SCAN) {
+        status = rows_choose(gathered, &gathered->outer, execution);
+    } else {
+        if (!below->found.is_whole) return STATUS_OK;
+        status = rows_join(gatherer, execution, below, &gathered->outer.rows);
+        if (status == STATUS_TOO_LARGE) return STATUS_OK;
     }
-    return STATUS_OK;
+    return status == STATUS_OK ? scan_gather(gathered, execution) : status;
+}
+
+static enum status batch_begin(struct gatherer *gatherer, struct execution *execution) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < gatherer->scan_count && status == STATUS_OK; i++)
+        status = gathered_fetch(gatherer, execution, &gatherer->scans[i]);
+    return status;
 }
 
 /* Makes the next batch larger, or a quarter as large if a scan found too many rows. */
@@ -240,15 +331,28 @@ enum status gatherer_next(struct gatherer *gatherer, struct execution *execution
     uint32_t outer = gatherer->at++;
     for (uint32_t i = 0; i < gatherer->scan_count; i++) {
         struct gathered *gathered = &gatherer->scans[i];
-        const bool is_fetched = gathered->found.is_whole && !gathered->is_skipped[outer];
+        const bool is_scan = gathered->node->kind == PLAN_SCAN;
+        const bool is_fetched =
+            gathered->found.is_whole && !(is_scan && gathered->is_skipped[outer]);
         execution->gathered[gathered->node->number] = is_fetched ? &gathered->rows : NULL;
-        if (is_fetched) gathered->rows = lookup_result_rows(&gathered->found, outer);
-        if (gathered->node->scan->limit != NULL)
-            gathered->rows.count = MIN(gathered->rows.count, 1u);
+        if (!is_fetched || !is_scan) continue;
+        gathered->rows = lookup_result_rows(&gathered->found, outer);
+        if (gathered->limit == 1) gathered->rows.count = MIN(gathered->rows.count, 1u);
     }
     row_store_load(&outer_batch->rows, outer, execution->slots);
     if (outer_batch->keeps_sources) gatherer->source = outer_batch->sources[outer];
     return STATUS_OK;
+}
+
+const struct lookup_result *gather_lookup(const struct execution *execution,
+                                          const struct plan_node *node,
+                                          const struct lookup_keys *keys,
+                                          const struct outer_batch *outer_batch) {
+    if (execution->gathered == NULL || execution->gathered[node->number] == NULL) return NULL;
+    const struct gathered *gathered =
+        CONTAINER_OF(execution->gathered[node->number], struct gathered, rows);
+    if (keys->has_lists) return NULL;
+    return lookup_result_share(&gathered->found, &gathered->keys, keys, outer_batch);
 }
 
 void gatherer_forget(const struct gatherer *gatherer, struct execution *execution) {

@@ -20,6 +20,15 @@ void gatherer_rewind(struct gatherer *gatherer);
 /* Makes the scans send their own requests until the next row, because an earlier row runs them. */
 void gatherer_forget(const struct gatherer *gatherer, struct execution *execution);
 
+struct lookup_keys;
+struct outer_batch;
+/* Returns the prefetched rows for a batch of the lookup join `node`, or NULL if the join must send
+ * its own request (GATHER-4). */
+const struct lookup_result *gather_lookup(const struct execution *execution,
+                                          const struct plan_node *node,
+                                          const struct lookup_keys *keys,
+                                          const struct outer_batch *outer_batch);
+
 /* Predicts whether the row in the slots will read the subquery (plan/subquery_reach.c). */
 enum subquery_reach { REACH_NEVER, REACH_UNKNOWN, REACH_CERTAIN };
 enum subquery_reach gather_reach(struct execution *execution, const struct plan_apply *subquery);

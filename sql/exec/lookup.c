@@ -29,6 +29,7 @@
  */
 #include "cluster/cluster.h"
 #include "row/text/collation.h"
+#include "sql/exec/gather.h"
 #include "sql/exec/lookup_batch.h"
 
 /* The matches of this many outer rows are returned in outer order, if they fit into memory, even
@@ -63,6 +64,8 @@ struct ordered {
 struct batch {
     struct outer_batch outer_batch;
     struct lookup_keys lookup_keys;
+    /* The inner rows if an enclosing operator has prefetched them (GATHER-4), or NULL. */
+    const struct lookup_result *gathered;
     struct scan *scan; /* NULL if no scan is open */
     bool is_ordered;   /* its rows should be returned in outer order (LOOKUP-4) */
     bool is_full;      /* it has as many outer rows as were wanted */
@@ -232,7 +235,8 @@ static enum status request_batch(struct lookup_stage *self, struct execution *ex
         outer_batch->size_max = cluster_batch_rows(execution->context->cluster, LONG_BATCH_ROWS);
     batch->is_full = outer_batch->rows.count == outer_batch->size;
     outer_batch_grow(outer_batch, self->stage.input);
-    if (batch->lookup_keys.request_count == 0) return STATUS_OK;
+    batch->gathered = gather_lookup(execution, self->stage.node, &batch->lookup_keys, outer_batch);
+    if (batch->lookup_keys.request_count == 0 || batch->gathered != NULL) return STATUS_OK;
     struct access_positions positions;
     access_pack(&batch->lookup_keys.positions, outer_batch->arena, &positions);
     enum scan_order order = batch->is_ordered ? SCAN_USUAL_ORDER_IF_SMALL : SCAN_ANY_ORDER;
@@ -292,6 +296,11 @@ static enum status start_batch(struct lookup_stage *self, struct execution *exec
     self->has_batch = true;
     self->inner = (struct scan_batch){0};
     self->inner_at = self->pair_at = self->pair_end = self->unmatched_at = 0;
+    if (batch->gathered != NULL) {
+        self->ordered = arena_new(batch->outer_batch.arena, struct ordered);
+        self->ordered->found = *batch->gathered;
+        return begin_outer(self, execution, 0);
+    }
     /* The matches of a single outer row need no reordering. If the statement was restarted to lock
      * rows one at a time (X16), they must not be read in advance either, because that would lock
      * them too early. */

@@ -313,3 +313,24 @@ struct scan_batch lookup_result_rows(const struct lookup_result *lookup_result, 
     return (struct scan_batch){.rows = lookup_result->rows + first,
                                .count = lookup_result->firsts[group + 1] - first};
 }
+
+static int position_search_order(const void *a, const void *b) { return position_order(a, b); }
+
+struct lookup_result *lookup_result_share(const struct lookup_result *whole,
+                                          const struct lookup_keys *fetched,
+                                          const struct lookup_keys *wanted,
+                                          const struct outer_batch *outer_batch) {
+    const struct access_list *list = &fetched->positions;
+    struct lookup_result *result = arena_new(outer_batch->arena, struct lookup_result);
+    *result = *whole;
+    result->groups = arena_array(outer_batch->arena, uint32_t, outer_batch->rows.count);
+    memset(result->groups, 0xff, outer_batch->rows.count * sizeof *result->groups);
+    for (uint32_t i = 0; i < wanted->request_count; i++) {
+        const struct lookup_key *key = &wanted->requests[i];
+        const struct access_position *found =
+            bsearch(&key->position, list->items, list->count, sizeof *found, position_search_order);
+        if (found == NULL) return NULL;
+        result->groups[key->outer] = (uint32_t)(found - list->items);
+    }
+    return result;
+}

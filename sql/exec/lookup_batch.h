@@ -85,5 +85,11 @@ MUST_USE enum status lookup_result_take(struct lookup_result *lookup_result,
                                         const struct outer_batch *outer_batch, struct scan *scan);
 /* Returns the rows that were found for one outer row. The result must be complete (is_whole). */
 struct scan_batch lookup_result_rows(const struct lookup_result *lookup_result, uint32_t outer);
+/* Returns the result for the outer rows and keys of a batch, which shares the rows of the complete
+ * result for the keys `fetched`. Returns NULL if those lack a key. Neither set may have lists. */
+struct lookup_result *lookup_result_share(const struct lookup_result *whole,
+                                          const struct lookup_keys *fetched,
+                                          const struct lookup_keys *wanted,
+                                          const struct outer_batch *outer_batch);
 
 #endif

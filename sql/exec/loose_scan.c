@@ -14,6 +14,9 @@
  * If the rounds find far more prefixes than the planner estimated, the rest of the index is read in
  * full, which bounds the loss. The whole index is read where plain reads take locks (SERIALIZABLE),
  * because a prefix could otherwise be inserted between two seeks.
+ *
+ * A streamed scan (PLAN-LOOSE-SCAN-3) makes one pass in the plan's direction, with requests that
+ * start small. If the shards cannot seek, it reads every entry until its consumer stops.
  */
 #include "base/grow.h"
 #include "row/format/key.h"
@@ -175,12 +178,14 @@ static enum status read_begin(struct loose_stage *self, struct execution *execut
     if (list->count == 0) return STATUS_OK;
     plan.is_whole_statement = 0;
     plan.is_one_enough = state != LOOSE_REST;
-    plan.is_descending = state == LOOSE_LAST_ROWS;
+    plan.is_descending |= state == LOOSE_LAST_ROWS;
     if (plan.is_descending) access_reverse(list);
     struct access_positions positions;
     access_pack(list, self->round_arena, &positions);
     struct scan_run run = {
         .positions = &positions, .order = SCAN_INDEX_ORDER, .arena = self->round_arena};
+    if (plan.is_streamed && self->stage.expected_rows > 0)
+        run.first_rows = self->stage.expected_rows + EXPECTED_ROWS_MORE;
     if (self->prefix_parts > 0) {
         run.prefix_parts = (uint8_t)self->prefix_parts;
         run.suffixes = self->suffixes;
@@ -224,7 +229,8 @@ static enum status run_begin(struct loose_stage *self, struct execution *executi
     const struct plan_scan *plan = self->stage.node->scan;
     arena_reset(self->run_arena);
     self->rest_lower = buffer_of(self->run_arena);
-    self->seek_count = txn_reads_lock(execution->context->txn) ? UINT64_MAX : 0;
+    self->seek_count =
+        plan->is_streamed || txn_reads_lock(execution->context->txn) ? UINT64_MAX : 0;
     self->state = LOOSE_SEEKING;
     self->prefix_parts = exec_shards_skip(execution, plan) ? plan->loose->prefix_count : 0;
     const enum status status =
@@ -261,8 +267,9 @@ static void loose_close(struct stage *stage, struct execution *execution) {
 static enum status batch_fetch(struct loose_stage *self, struct execution *execution) {
     if (self->scan == NULL) return advance(self, execution);
     self->at = self->batch.count = 0;
-    enum status status = scan_next(self->scan, &self->batch);
-    if (status == STATUS_OK) return STATUS_OK;
+    enum status status = scan_poll(self->scan, &self->batch);
+    if (status == STATUS_OK)
+        return self->stage.node->scan->is_streamed ? exec_check_budget(execution) : STATUS_OK;
     loose_close(&self->stage, execution);
     return status == STATUS_END ? STATUS_OK : exec_report_failure(execution, status);
 }

@@ -36,7 +36,8 @@ static const struct plan_node *scan_below(const struct plan_node *node,
 static const struct plan_node *scan_of_inner(const struct plan_node *node,
                                              const struct bound_table *table) {
     if (node->kind == PLAN_LOOKUP)
-        return node->join->kind == JOIN_INNER && node->inner->scan->bound == table ? node : NULL;
+        return node->join->kind == JOIN_INNER && scan_below(node->inner, table) != NULL ? node
+                                                                                        : NULL;
     bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
     bool is_read_anew = is_kept && !plan_is_automatic_index(node);
     return is_read_anew && node->join->kind == JOIN_INNER ? scan_below(node->inner, table) : NULL;

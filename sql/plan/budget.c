@@ -61,7 +61,7 @@ static double scan_work(struct estimator *estimator, const struct plan_node *nod
         ++estimator->scan_count > 1 || (scan->pushed_count + scan->filter_count > 0 &&
                                         scan->bound->base->definition->index_count > 1);
     if (estimator->adds_classes) filter_add_class(estimator->planner, scan);
-    if (scan->loose != NULL) return node->cost;
+    if (scan->loose != NULL && !scan->is_streamed) return node->cost;
     if (scan->is_grouped || scan->is_top || scan->matching_rows == 0) return scan->path->rows;
     const double fraction = MIN(1.0, share * node->rows / scan->matching_rows);
     estimator->estimate.stops_early |= fraction < EARLY_FRACTION;

@@ -164,8 +164,9 @@ static void bundler_visit_scan(struct bundler *bundler, const struct plan_node *
         .may_stop_early = reader->may_stop_early};
     const bool is_added =
         keys == KEYS_ONE && !scan->is_whole_statement && bundler_add(bundler, member);
-    /* The bundle's reply serves all runs, but not a request for first rows (PLAN-GATHER-5). */
-    if (is_added && scan->limit != NULL) scan->is_gathered = 0;
+    /* The bundle's reply serves all runs, but not a request for first rows (PLAN-GATHER-5) or
+     * for keys that no run may need (GATHER-4). */
+    if (is_added && (scan->limit != NULL || reader->kind == PLAN_LOOKUP)) scan->is_gathered = 0;
     /* A streamed scan has limits of its own, and a gathered scan may go in the other direction. */
     if (!is_added || is_large || scan->is_streamed || (scan->is_gathered && scan->is_descending))
         bundler->bundle.is_whole_statement = false;

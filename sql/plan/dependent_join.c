@@ -5,7 +5,7 @@
  * A view of several tables has this form too. The nested join is normally computed once and hashed,
  * which reads its tables in full. For a few outer rows it costs less to plan it like a LATERAL
  * table, with the conditions of ON as keys. The same holds for a fenced view (plan/barrier.c), also
- * in an inner join.
+ * in an inner join. Each table then costs one request for a batch of outer rows (plan/gather.c).
  */
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
@@ -70,12 +70,13 @@ enum status join_dependent(struct planner *planner, const struct join_relation *
     *out = (struct dependent_plan){0};
     if (!may_depend(planner, relation)) return STATUS_OK;
     const double whole = join_table_rows(planner, relation->from), runs = MAX(1.0, outer->rows);
-    if (runs * COST_REQUEST * COST_MARGIN >= whole || !plan_may_try_alternative(planner))
-        return STATUS_OK;
+    const bool gathers = plan_may_batch_freely(planner);
+    const double least = gathers ? COST_KEY + COST_RUN : COST_REQUEST;
+    if (runs * least * COST_MARGIN >= whole || !plan_may_try_alternative(planner)) return STATUS_OK;
     uint64_t *have = node_slots(planner, outer);
     slots_add(planner, have, known);
     const uint64_t rules_used = planner->rules_used;
-    struct attempt each = {.outer = plan_may_batch_freely(planner) ? outer : NULL};
+    struct attempt each = {.outer = gathers ? outer : NULL};
     enum status status = attempt_plan(planner, relation->from, relation->on, have, &each);
     if (status != STATUS_OK) return status;
     if (runs * each.cost * COST_MARGIN >= whole) {

@@ -18,7 +18,10 @@
  *       inverted index returns a row once for all ranges of a request, so it is never batched.
  *   (PLAN-GATHER-5) A scan with a pushed-down LIMIT 1 is gathered however many rows its key or
  *       range has, because each shard can return the first row of each. It is an exception to
- *       PLAN-GATHER-1 and PLAN-GATHER-2, and serves MIN, MAX and "the latest row of each".
+ *       PLAN-GATHER-1 and PLAN-GATHER-2, and serves EXISTS, MIN, MAX and "the latest row of each".
+ *       Keys with few rows on average get the limit too, because one of them may have very many.
+ *   (PLAN-GATHER-6) A lookup join above a gathered scan is gathered too, if its key comes from the
+ *       outer row and from the gathered tables below it. The list then has the join's node.
  */
 #include "base/grow.h"
 #include "sql/plan/cost.h"
@@ -93,12 +96,13 @@ bool plan_path_is_gathered(const struct planner *planner, const struct access_pa
 
 /* Returns whether the scan's key and the parameters of its pushed-down program can be evaluated
  * for a whole batch (PLAN-GATHER-3). */
-static bool request_is_known(struct planner *planner, const struct plan_scan *scan) {
+static bool request_is_known(struct planner *planner, const struct plan_scan *scan,
+                             const uint64_t *known) {
     const uint64_t *results = planner->gathering->results;
     uint64_t *slots = path_slots(planner, scan->path);
     for (uint32_t i = 0; i < scan->parameter_count; i++) expr_slots(scan->parameters[i], slots);
     if (results != NULL && slots_intersect(planner, results, slots)) return false;
-    return slots_contain(planner, planner->gathering->known, slots);
+    return slots_contain(planner, known, slots);
 }
 
 static bool may_gather(struct planner *planner, const struct plan_scan *scan) {
@@ -107,7 +111,8 @@ static bool may_gather(struct planner *planner, const struct plan_scan *scan) {
            (planner->modify == NULL || planner->batches_set_subqueries) &&
            scan->bound->lock_mode == LOCK_NONE && scan->row_slot == UINT32_MAX &&
            slots_intersect(planner, gathering->rows, path_slots(planner, scan->path)) &&
-           request_is_known(planner, scan) && rule_is_on(planner, RULE_GATHERED_KEYS);
+           request_is_known(planner, scan, gathering->known) &&
+           rule_is_on(planner, RULE_GATHERED_KEYS);
 }
 
 static void gathering_add(struct planner *planner, struct plan_node *node) {
@@ -115,7 +120,7 @@ static void gathering_add(struct planner *planner, struct plan_node *node) {
     gathering->scans = array_grow(planner->arena, gathering->scans, gathering->count,
                                   &gathering->capacity, sizeof(struct plan_node *));
     gathering->scans[gathering->count++] = node;
-    node->scan->is_gathered = 1;
+    plan_scan_of(node)->is_gathered = 1;
     rule_fired(planner, RULE_GATHERED_KEYS);
 }
 
@@ -129,16 +134,43 @@ void plan_gather(struct planner *planner, struct plan_node *node) {
     gathering_add(planner, node);
 }
 
-void plan_gather_first_rows(struct planner *planner, struct plan_node *node) {
-    const struct plan_scan *scan = node->scan;
-    struct eval_context *eval = planner->input->eval;
-    if (!may_gather(planner, scan) || planner->gathering->has_one_row || eval == NULL ||
-        scan->offset_in_limit != NULL || !plan_table_is_in_shards(scan->bound->base) ||
-        plan_range_batch_rows(planner, scan->path) < BATCH_POSITIONS_MAX)
+void plan_gather_lookup(struct planner *planner, struct plan_node *lookup) {
+    const struct gathering *gathering = planner->gathering;
+    const struct plan_scan *scan = lookup->inner->scan;
+    if (gathering == NULL || gathering->count == 0 || gathering->has_one_row ||
+        !plan_may_batch_freely(planner) || !access_is_batched(scan->path) ||
+        !plan_path_is_gathered(planner, scan->path) || lookup->rows > GATHERED_ROWS_MAX)
         return;
-    /* A cached plan may run with another limit, so the executor checks it again. */
+    uint64_t *known = slots_new(planner);
+    slots_add(planner, known, gathering->known);
+    const struct plan_scan *below = NULL;
+    for (const struct plan_node *node = lookup->input; node != NULL; node = node->input) {
+        below = plan_scan_of(node);
+        if (below != NULL && below->is_gathered) slots_of_table(below->bound, known);
+    }
+    if (below != NULL && below->is_gathered && request_is_known(planner, scan, known))
+        gathering_add(planner, lookup);
+}
+
+bool plan_may_gather_first_row(struct planner *planner, const struct plan_scan *scan) {
+    return may_gather(planner, scan) && !planner->gathering->has_one_row &&
+           planner->input->eval != NULL && plan_table_is_in_shards(scan->bound->base) &&
+           plan_range_batch_rows(planner, scan->path) >= BATCH_POSITIONS_MAX;
+}
+
+static bool has_limit_of_one(struct planner *planner, const struct plan_scan *scan) {
     struct value limit;
-    const bool is_one = expr_eval(scan->limit, eval, &limit) == STATUS_OK &&
-                        (limit.kind == VALUE_INT || limit.kind == VALUE_UINT) && limit.u == 1;
-    if (is_one) gathering_add(planner, node);
+    return scan->offset_in_limit == NULL &&
+           expr_eval(scan->limit, planner->input->eval, &limit) == STATUS_OK &&
+           (limit.kind == VALUE_INT || limit.kind == VALUE_UINT) && limit.u == 1;
+}
+
+void plan_gather_first_rows(struct planner *planner, struct plan_node *node) {
+    struct plan_scan *scan = node->scan;
+    /* A cached plan may run with another limit, so the executor checks it again. */
+    const bool is_one = plan_may_gather_first_row(planner, scan) && has_limit_of_one(planner, scan);
+    if (!scan->is_gathered && is_one)
+        gathering_add(planner, node);
+    else if (scan->is_gathered && (!is_one || scan->path->kind == ACCESS_POINT))
+        scan->limit = scan->offset_in_limit = NULL; /* PLAN-GATHER-2 */
 }

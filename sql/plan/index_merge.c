@@ -13,6 +13,9 @@
  *       the arms is unknown, so their rows are added up.
  *   (INDEX-MERGE-3) A statement that locks its rows uses the merge if it locks far fewer of them,
  *       whatever it costs. The rows are then sorted by primary key, which is MySQL's order.
+ *   (INDEX-MERGE-4) In a join or a correlated subquery, the merge runs for each outer row. The scan
+ *       of each index then serves a batch of outer rows with one request (plan/gather.c). Its few
+ *       rows are sorted by primary key too.
  */
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
@@ -192,6 +195,7 @@ static enum status scans_make(struct planner *planner, struct parts *parts, stru
         node->slot_count = set->slot_count;
         enum status status = plan_scan_make(planner, &parts->items[i].want, &node->scan);
         if (status != STATUS_OK) return status;
+        plan_gather(planner, node);
         node->rows = node->cost = node->scan->path->rows;
         set->rows += node->rows;
         struct plan_query *query = arena_new(planner->arena, struct plan_query);
@@ -241,8 +245,13 @@ static enum status merge_make(struct planner *planner, const struct scan_goal *a
     distinct->project.count = key_count;
     distinct->project.hidden_count = set->set.item_count - key_count;
     rule_fired(planner, RULE_INDEX_MERGE);
-    /* Under a LIMIT, a sort would lock rows that the statement does not need. */
-    bool is_sorted = plan_may_lock(planner, all->table) && !has_limit(planner);
+    uint32_t gathered_count = 0;
+    for (uint32_t i = 0; i < parts->count && status == STATUS_OK; i++)
+        gathered_count += set->set.arms[i].plan->root->scan->is_gathered;
+    /* Under a LIMIT, a sort would lock or read rows that the statement does not need. */
+    bool is_sorted = plan_may_lock(planner, all->table)
+                         ? !has_limit(planner)
+                         : gathered_count >= (has_limit(planner) ? parts->count : 1);
     *out = is_sorted ? sort_by_primary_key(planner, all->table, distinct) : distinct;
     return status;
 }
@@ -278,13 +287,22 @@ enum status plan_index_merge(struct planner *planner, const struct scan_goal *al
     return merge_make(planner, all, &parts, out);
 }
 
-bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,
-                          const uint64_t *outer) {
+struct join_estimate join_index_merge(struct planner *planner, const struct scan_goal *all,
+                                      const uint64_t *outer) {
+    struct join_estimate run = {0};
     struct parts parts;
-    if (all->table->lock_mode == LOCK_NONE || !merge_find(planner, all, &parts)) return false;
+    bool reads_outer = false;
+    const bool is_allowed = all->table->lock_mode != LOCK_NONE || plan_may_batch_freely(planner);
+    if (!is_allowed || !merge_find(planner, all, &parts)) return run;
     for (uint32_t i = 0; i < parts.count; i++) {
         const struct access_path *path = plan_path_best(planner, &parts.items[i].want);
-        if (slots_intersect(planner, path_slots(planner, path), outer)) return true;
+        const bool has_outer_key = slots_intersect(planner, path_slots(planner, path), outer);
+        const bool is_gathered = has_outer_key && plan_path_is_gathered(planner, path) &&
+                                 rule_is_on(planner, RULE_GATHERED_KEYS);
+        reads_outer |= has_outer_key;
+        run.rows += path->rows;
+        run.cost +=
+            (is_gathered ? COST_KEY + COST_RUN : COST_REQUEST) + cost_read(path, path->rows);
     }
-    return false;
+    return reads_outer ? run : (struct join_estimate){0};
 }

@@ -281,6 +281,7 @@ static enum status join_lookup(struct planner *planner, struct bound_table *tabl
     conditions_mark(conditions, &own);
     conditions_take(planner, conditions, both, &node->join->conditions,
                     &node->join->condition_count);
+    plan_gather_lookup(planner, node);
     *joined = node;
     return STATUS_OK;
 }
@@ -398,7 +399,7 @@ static enum status relation_rows(const struct joining *joining,
     slots_add(planner, have, joining->known);
     struct gathering gathering;
     const bool gathers = relation->from->kind == FROM_TABLE &&
-                         (relation->from->table->is_lateral ||
+                         (relation->from->table->is_lateral || relation->is_index_merge ||
                           plan_merged_select(planner, relation->from->table) != NULL) &&
                          plan_may_batch_freely(planner);
     if (gathers)
@@ -572,6 +573,7 @@ static enum status join_relation(struct joining *joining, const struct join_rela
                                  const struct join_step *step) {
     struct join_relation lateral = *relation;
     lateral.reads_outer_row = true;
+    lateral.is_index_merge = step->is_index_merge;
     if (step->is_lateral) relation = &lateral;
     if (relation->on != NULL) return join_outer(joining, relation, step);
     if (step->is_lookup) return join_by_lookup(joining, relation, joining->where);

@@ -32,6 +32,7 @@ struct join_relation {
     /* Its rows are computed anew for each row of the relations in `after`, as for JSON_TABLE and
      * LATERAL. */
     bool reads_outer_row;
+    bool is_index_merge; /* With reads_outer_row, an index merge reads the table. */
     /* It was written as a LEFT JOIN, so the query may read its columns even after an anti-join. */
     bool is_left_join;
 };
@@ -52,6 +53,7 @@ struct join_step {
      * each other and then form one inner side. It is 0 if the step joins a single relation. */
     uint8_t inner_count;
     bool is_lateral; /* Each outer row reads the table, by an index merge or an automatic index. */
+    bool is_index_merge; /* With is_lateral, it is an index merge. */
 };
 /* Chooses the join order and writes one step for each relation to `steps_out`. Sets
  * where->has_leader if the first table was chosen because its first rows are enough to fill the
@@ -244,9 +246,9 @@ bool plan_locks_first_rows(const struct planner *planner, const struct condition
 /* Returns whether an automatic index should replace the path's lookups (AUTOMATIC-INDEX-4). */
 bool join_keeps_tiny_table(struct planner *planner, const struct scan_goal *all,
                            const struct access_path *path);
-/* Returns whether a locked table is best read by an index merge whose keys come from the slots
- * `outer`. The merge then runs for each outer row (plan/index_merge.c). */
-bool join_has_index_merge(struct planner *planner, const struct scan_goal *all,
-                          const uint64_t *outer);
+/* Estimates one run of an index merge whose keys come from the slots `outer`, and which runs for
+ * each outer row (plan/index_merge.c). The cost is 0 if the table is not best read that way. */
+struct join_estimate join_index_merge(struct planner *planner, const struct scan_goal *all,
+                                      const uint64_t *outer);
 
 #endif

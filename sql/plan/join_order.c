@@ -95,11 +95,11 @@ struct found_lookup {
     uint64_t relations; /* the relations that supply the lookup keys */
     bool is_possible;
     bool is_constant; /* an index can be used, but its keys need no outer row */
-    bool is_index_merge;
-    bool is_kept;  /* an automatic index replaces the lookups */
-    bool is_range; /* no column of the index is compared for equality */
+    bool is_kept;     /* an automatic index replaces the lookups */
+    bool is_range;    /* no column of the index is compared for equality */
     struct lookup_cost cost;
-    double rows; /* for one key */
+    double rows;                /* for one key */
+    struct join_estimate merge; /* one run of an index merge; its cost is 0 if there is none */
 };
 
 struct relation_estimate {
@@ -378,7 +378,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     found.is_possible =
         path->kind != ACCESS_FULL && slots_intersect(planner, path_slots(planner, path), outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
-    found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);
+    if (!found.is_possible || table->lock_mode == LOCK_NONE)
+        found.merge = join_index_merge(planner, &want, outer);
     found.is_kept = found.is_possible && join_keeps_tiny_table(planner, &want, path);
     /* The estimate of a range is a guess, so a small table is rather read once. */
     const struct access_input input = plan_access_input(planner, &want);
@@ -520,6 +521,9 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     /* The guess for a range of an index is better than that for an arbitrary condition. */
     if (lookup->is_possible && lookup->is_range)
         next.rows = MIN(next.rows, MAX(1.0, outer_rows * lookup->rows));
+    const bool has_merge = lookup->merge.cost > 0;
+    const bool merge_locks = has_merge && is_locked(search, relation);
+    if (has_merge && !merge_locks) next.rows = MIN(next.rows, outer_rows * lookup->merge.rows);
     next.rows = rows_left(search->relations->items[relation].kind, outer_rows, next.rows);
     pairing.has_key &= rule_is_on(search->planner, RULE_HASH_TABLES) &&
                        !join_relation_forbids_hash(&search->relations->items[relation]);
@@ -528,11 +532,13 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
     bool follows_one_row =
         lookup->is_constant && join_path->rows <= 1 && is_locked(search, relation);
     const bool is_kept = lookup->is_kept && pairing.has_key && outer_rows * COST_KEY < COST_REQUEST;
-    next.last.is_lateral = lookup->is_index_merge || is_kept;
+    const double merge_cost = COST_REQUEST + outer_rows * lookup->merge.cost;
+    next.last.is_index_merge = merge_locks || (has_merge && merge_cost < cost);
+    next.last.is_lateral = next.last.is_index_merge || is_kept;
     if (is_kept) {
         cost = outer_rows * COST_KEY;
-    } else if (lookup->is_index_merge) {
-        cost = MIN(cost, outer_rows * COST_REQUEST);
+    } else if (next.last.is_index_merge) {
+        cost = merge_locks ? MIN(cost, outer_rows * COST_REQUEST) : merge_cost;
     } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
         const bool is_risky = lookup->is_range && pairing.has_key && cost < HASH_COST_SMALL;

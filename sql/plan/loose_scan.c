@@ -12,6 +12,9 @@
  *       may return any other matching rows as well, such as the ends that each shard has.
  *   (PLAN-LOOSE-SCAN-2) A shard returns the first row of a range that passes the pushed conditions.
  *       A condition that cannot be pushed must therefore be decided by the range.
+ *   (PLAN-LOOSE-SCAN-3) A scan that streams the first groups of a LIMIT keeps its index and its
+ *       direction (rewrite/first_groups.c). It stops after a few prefixes, so it seeks however many
+ *       there are. That requires that the end of a run at which it arrives is the one it needs.
  */
 #include <math.h>
 
@@ -215,7 +218,12 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
         out->decided |= out->path->covered;
     out->prefixes = prefixes_of(&input, out);
     const double seeking = out->prefixes * COST_PREFIX * (1 + loose->reads_last);
-    if (seeking >= (double)input.statistics->rows) return false;
+    const struct plan_scan *scan = needs->scan;
+    if (scan->is_streamed && (loose->reads_last || (scan->is_descending && !last->is_key)))
+        return false;
+    if ((scan->is_streamed ? out->prefixes * COST_MARGIN : seeking) >=
+        (double)input.statistics->rows)
+        return false;
     if (!conditions_fit(planner, want, out)) return false;
     double passed_over = out->prefixes * ROWS_AHEAD / plan_selectivity(planner, want, out->decided);
     out->cost =
@@ -226,7 +234,9 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
 /* ---- all indexes ---- */
 
 static bool may_be_loose(struct planner *planner, const struct plan_node *node) {
-    if (node->kind != PLAN_SCAN || !plan_scan_may_change(planner, node->scan)) return false;
+    struct plan_scan unstreamed = *node->scan;
+    unstreamed.is_streamed = 0;
+    if (!plan_scan_may_change(planner, &unstreamed)) return false;
     const struct table_statistics *statistics = plan_statistics(planner, node->scan->bound->base);
     return statistics != NULL && (double)statistics->rows > ASSUMED_TABLE_ROWS &&
            rule_is_on(planner, RULE_LOOSE_INDEX_SCAN);
@@ -239,9 +249,10 @@ static bool scan_make_loose(struct planner *planner, struct plan_node *node,
     /* The shards read their listed keys in parallel, but each seek would ask all of them. */
     if (plan_scan_keys(scan, planner->sets) == KEYS_LIST) best.cost /= SHARDS_ASSUMED;
     for (uint32_t i = 0; i < scan->bound->base->definition->index_count; i++) {
+        if (scan->is_streamed && i != scan->path->index) continue;
         if (!candidate_make(planner, needs, i, &other)) continue;
         planner->depends_on_ranges = true;
-        if (other.cost < best.cost) best = other;
+        if (other.cost < best.cost || scan->is_streamed) best = other;
     }
     if (best.path == NULL) return false;
     const struct plan_scan before = *scan;
@@ -263,10 +274,32 @@ static bool scan_make_loose(struct planner *planner, struct plan_node *node,
     *loose = best.loose;
     scan->loose = loose;
     scan->want = NULL;
+    rule_fired(planner, RULE_LOOSE_INDEX_SCAN);
+    if (before.is_streamed) {
+        scan->is_streamed = 1;
+        scan->is_descending = before.is_descending;
+        return true;
+    }
     node->rows = best.prefixes;
     node->cost = best.cost;
-    rule_fired(planner, RULE_LOOSE_INDEX_SCAN);
     return true;
+}
+
+/* Streams the scan below a DISTINCT with a LIMIT, if it can then be loose (PLAN-LOOSE-SCAN-3). */
+static bool scan_stream_loose(struct planner *planner, struct plan_node *node,
+                              const struct needs *needs) {
+    const struct plan_node node_before = *node;
+    const struct plan_scan before = *node->scan;
+    const uint64_t rules_used = planner->rules_used;
+    if (planner->first_groups->query->order_count > 0)
+        plan_first_groups_scan(planner, node);
+    else if (before.path->kind != ACCESS_FULL)
+        plan_stream_unordered(node);
+    if (node->scan->is_streamed && scan_make_loose(planner, node, needs)) return true;
+    *node = node_before;
+    *node->scan = before;
+    planner->rules_used = rules_used;
+    return false;
 }
 
 bool plan_loose_groups(struct planner *planner, struct plan_node *grouped) {
@@ -279,7 +312,7 @@ bool plan_loose_groups(struct planner *planner, struct plan_node *grouped) {
         if (!needs_add_key(&needs, group->keys[i])) return false;
     if (!may_be_loose(planner, grouped->input) || !scan_make_loose(planner, grouped->input, &needs))
         return false;
-    if (group->key_count > 0) grouped->rows = grouped->input->rows;
+    if (group->key_count > 0 && !needs.scan->is_streamed) grouped->rows = grouped->input->rows;
     grouped->cost = grouped->input->cost;
     return true;
 }
@@ -292,7 +325,11 @@ void plan_loose_distinct(struct planner *planner, struct plan_node *distinct) {
     for (uint32_t i = 0; i < distinct->project.count; i++)
         if (!needs_add_key(&needs, plan_merged_expr(planner, distinct->project.items[i].expr)))
             return;
-    if (!may_be_loose(planner, node) || !scan_make_loose(planner, node, &needs)) return;
+    if (!may_be_loose(planner, node)) return;
+    const struct first_groups *groups = planner->first_groups;
+    const bool has_limit = groups != NULL && groups->select->items == distinct->project.items;
+    if (has_limit && scan_stream_loose(planner, node, &needs)) return;
+    if (!scan_make_loose(planner, node, &needs)) return;
     distinct->rows = node->rows;
     distinct->cost = node->cost;
 }

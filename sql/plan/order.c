@@ -251,8 +251,7 @@ static void push_limit(struct planner *planner, struct plan_node *root,
     struct plan_scan *scan = plan_ordering_scan(root, select);
     struct plan_node *below = root;
     while (below->kind == PLAN_PROJECT) below = below->input;
-    bool is_plain =
-        scan != NULL && !scan->is_gathered && scan->filter_count == 0 && below->kind == PLAN_SCAN;
+    bool is_plain = scan != NULL && scan->filter_count == 0 && below->kind == PLAN_SCAN;
     if (!is_plain) return;
     scan->limit = query->limit;
     scan->offset_in_limit = query->offset;
@@ -358,8 +357,8 @@ static void keep_usual_order(struct planner *planner, struct plan_node *root,
         if (node->kind == PLAN_GROUP && !group_shows_order(node->group))
             order = SCAN_USUAL_ORDER_IF_SMALL;
         if (node->kind == PLAN_LOOKUP) node->join->keeps_order |= order == SCAN_USUAL_ORDER;
-        if (node->kind == PLAN_LOOP ||
-            (node->kind == PLAN_LATERAL && node->join->has_constant_input))
+        if (node->kind == PLAN_LOOP || (node->kind == PLAN_LATERAL &&
+                                        (node->join->has_constant_input || !planner->locks_rows)))
             keep_usual_order(planner, node->inner, order);
         if (node->kind == PLAN_HASH)
             keep_usual_order(planner, node->inner, SCAN_USUAL_ORDER_IF_SMALL);

@@ -347,6 +347,12 @@ struct plan_node {
     uint32_t number; /* index of the operator's state in an execution */
 };
 
+/* Returns the scan of a SCAN node or of a lookup join, and NULL for any other node. */
+static inline struct plan_scan *plan_scan_of(const struct plan_node *node) {
+    if (node->kind == PLAN_LOOKUP) return node->inner->scan;
+    return node->kind == PLAN_SCAN ? node->scan : NULL;
+}
+
 static inline bool plan_is_automatic_index(const struct plan_node *node) {
     return node->kind == PLAN_HASH && node->join->is_automatic_index;
 }

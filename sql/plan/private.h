@@ -580,8 +580,13 @@ uint32_t plan_range_batch_rows(const struct planner *planner, const struct acces
 bool plan_path_is_gathered(const struct planner *planner, const struct access_path *path);
 /* Marks the scan for batched lookups if it is in a correlated subquery and qualifies. */
 void plan_gather(struct planner *planner, struct plan_node *node);
-/* Does the same for a scan that has just got a pushed-down limit (PLAN-GATHER-5). */
+/* Does the same for a scan that has just got a pushed-down limit (PLAN-GATHER-5). A scan that is
+ * already marked loses a limit that a batch cannot use. */
 void plan_gather_first_rows(struct planner *planner, struct plan_node *node);
+/* Returns whether plan_gather_first_rows would mark the scan if it had LIMIT 1. */
+bool plan_may_gather_first_row(struct planner *planner, const struct plan_scan *scan);
+/* Marks a lookup join above marked scans, if it qualifies (PLAN-GATHER-6). */
+void plan_gather_lookup(struct planner *planner, struct plan_node *lookup);
 
 /* Returns whether the block's rows are unique even without DISTINCT
  * (sql/plan/rewrite/redundant_sort.c). */

@@ -162,6 +162,15 @@ static void verify_request(struct verifier *verifier, const struct plan_scan *sc
     if (scan->program.size > 0) verify_pointer(verifier, scan->program.data, "a program");
 }
 
+/* The key of a gathered lookup join also reads the tables below it, which are not filled yet. */
+static void verify_gathered(struct verifier *verifier, const struct plan_node *node) {
+    const struct plan_scan *scan = plan_scan_of(node);
+    if (node->kind == PLAN_SCAN)
+        verify_request(verifier, scan);
+    else
+        verify_exprs(verifier, scan->parameters, scan->parameter_count, "a parameter of a scan");
+}
+
 static void verify_scan(struct verifier *verifier, const struct plan_scan *scan) {
     if (!verify_pointer(verifier, scan, "a scan")) return;
     verify_request(verifier, scan);
@@ -210,7 +219,7 @@ static void verify_apply(struct verifier *verifier, const struct plan_node *node
         const struct plan_apply *item = &node->apply.items[i];
         if (!verify_pointer(verifier, item, "a subquery")) return;
         for (uint32_t k = 0; k < item->gathered_count; k++)
-            verify_request(verifier, item->gathered[k]->scan);
+            verify_gathered(verifier, item->gathered[k]);
     }
     /* All batched requests are sent before the first subquery runs (PLAN-GATHER-3). */
     for (uint32_t i = 0; i < node->apply.count; i++)
@@ -255,7 +264,7 @@ static void verify_join(struct verifier *verifier, const struct plan_node *node)
     verify_input(verifier, node);
     verify_exprs(verifier, join->outer_keys, join->key_count, "an outer key");
     for (uint32_t i = 0; i < join->gathered_count; i++)
-        verify_request(verifier, join->gathered[i]->scan);
+        verify_gathered(verifier, join->gathered[i]);
     if (!stores_inner) inner = verify_node(verifier, node->inner);
     const uint32_t mark = verifier->filled_count;
     fill_output(verifier, inner);

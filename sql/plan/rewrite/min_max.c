@@ -24,13 +24,14 @@ static bool is_end(const struct bound_aggregate *aggregate, const struct plan_sc
     return is_column && arg->type.kind != COLUMN_ENUM && arg->type.kind != COLUMN_SET;
 }
 
-static bool may_read_ends(const struct plan_node *grouped) {
+static bool may_read_ends(struct planner *planner, const struct plan_node *grouped) {
     const struct plan_group *group = grouped->group;
     const struct plan_node *node = grouped->input;
     if (node->kind != PLAN_SCAN || group->key_count > 0 || group->aggregate_count == 0)
         return false;
     const struct plan_scan *scan = node->scan;
-    if (scan->path->kind == ACCESS_POINT || scan->is_gathered) return false;
+    if (scan->path->kind == ACCESS_POINT) return false;
+    if (scan->is_gathered && !plan_may_gather_first_row(planner, scan)) return false;
     for (uint32_t i = 0; i < group->aggregate_count; i++)
         if (!is_end(&group->aggregates[i], scan)) return false;
     return true;
@@ -158,7 +159,7 @@ static struct plan_node *node_of_ends(struct planner *planner, const struct plan
 }
 
 bool plan_min_max(struct planner *planner, struct plan_node *grouped) {
-    if (!rule_is_on(planner, RULE_INDEX_ENDS) || !may_read_ends(grouped)) return false;
+    if (!rule_is_on(planner, RULE_INDEX_ENDS) || !may_read_ends(planner, grouped)) return false;
     const struct plan_group *group = grouped->group;
     uint32_t count = group->aggregate_count, scan_count = planner->scan_count;
     struct plan_node **ends = arena_array(planner->arena, struct plan_node *, count);
@@ -174,6 +175,7 @@ bool plan_min_max(struct planner *planner, struct plan_node *grouped) {
     }
     rule_fired(planner, RULE_INDEX_ENDS);
     planner->scan_count--; /* the original scan is dropped */
+    grouped->input->scan->is_gathered = 0;
     const struct plan_gate gate = grouped->input->gate;
     grouped->input = count == 1 ? ends[0] : node_of_ends(planner, group, ends);
     grouped->input->gate = gate;

@@ -9,7 +9,7 @@ from generators.indexes import Difference, run_sql
 from live import tmp_table_size
 from generators.planner_rules import DEFAULT, rules_of
 
-QUERIES = 70  # in each case
+QUERIES = 80  # in each case
 IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
 MUST_FIRE = {"index_merge", "join_bloom_filters", "broadcast_joins", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit",
@@ -57,6 +57,14 @@ SELECT COUNT(*), SUM(x.id) FROM big x JOIN (SELECT c, MAX(id) AS id FROM big GRO
 SELECT COUNT(*), SUM(id) FROM big WHERE id < 60 AND EXISTS (SELECT 1 FROM few WHERE few.a = big.a AND EXISTS (SELECT 1 FROM big y WHERE y.b = few.a AND y.a = {n}) LIMIT 1)
 SELECT id, a NOT IN (SELECT b FROM big y), id NOT IN (SELECT a FROM big y) FROM big WHERE id < 4 AND id IN (SELECT b FROM big z WHERE z.c > {m}) ORDER BY id
 SELECT few.id, COUNT(y.id) FROM few LEFT JOIN (big JOIN few y ON y.id = big.id) ON big.a = few.a AND y.c < 200 WHERE few.id < {n} GROUP BY few.id ORDER BY few.id
+SELECT few.id, big.id, y.id, z.c FROM few LEFT JOIN (big LEFT JOIN few y ON y.id = big.c JOIN kinds z ON z.id = COALESCE(y.a, big.b)) ON big.a = few.a AND {x} WHERE few.id < 200 + {n} ORDER BY 1, 2
+SELECT id, (SELECT SUM(y.c) FROM big JOIN big y ON y.b = big.c WHERE big.b = few.c AND NOT EXISTS (SELECT 1 FROM few z WHERE z.a = y.a)) FROM few WHERE id < 300 + {n} ORDER BY id
+SELECT few.id, big.id FROM few JOIN big ON big.id = few.c OR big.a = few.a OR big.b = few.id WHERE few.id < 200 + {n} AND {x} ORDER BY 1, 2
+SELECT few.id, big.id FROM few LEFT JOIN big ON (big.s = few.s AND {x}) OR big.b = few.c WHERE few.id < 200 + {n} ORDER BY 1, 2
+SELECT id FROM few WHERE id < 200 + {n} AND NOT EXISTS (SELECT 1 FROM big WHERE (big.id = few.a OR big.b = few.c) AND {x}) ORDER BY id
+SELECT id, (SELECT MIN(id) FROM big WHERE big.a = few.a), (SELECT c FROM big WHERE big.b = few.c ORDER BY id DESC LIMIT 1) FROM few WHERE id < {m} ORDER BY id
+SELECT DISTINCT a FROM big WHERE {x} ORDER BY a DESC LIMIT {n}, 9
+SELECT b, MIN(id) FROM big WHERE b > {m} OR b IS NULL GROUP BY b HAVING MIN(id) > 3000 ORDER BY b LIMIT {n}
 SELECT big.b, COUNT(*), SUM(few.c) FROM big LEFT JOIN few ON few.a = big.a AND few.c < 90 WHERE {x} GROUP BY big.b HAVING COUNT(*) > 1 ORDER BY big.b DESC LIMIT {n}
 SELECT DISTINCT big.a, few.s FROM big LEFT JOIN few ON few.id = big.c AND few.a < 60 WHERE {x} ORDER BY big.a, few.s DESC LIMIT {n}, 5
 SELECT id FROM big WHERE a > {n} AND {x} ORDER BY b DESC, id DESC LIMIT 3

@@ -116,9 +116,9 @@ static const struct rule_case cases[] = {
      "SELECT id, (SELECT n FROM half WHERE m_id >= 0 AND m_id = few.id ORDER BY id DESC LIMIT 1) "
      "x, EXISTS (SELECT * "
      "FROM half h WHERE h.id = few.id) y FROM few WHERE id IN (39, 3, 40) ORDER BY id",
-     {"(reverse), with pushed condition, batched over outer rows",
+     {"(reverse), with pushed condition, batched over outer rows, with pushed limit",
       "PRIMARY, batched over outer rows"},
-     "with pushed limit",
+     "PRIMARY, with pushed limit",
      "3|6|0\n39|1|0\n40|3|1"},
     {RULE_SKIP_SCAN,
      "SELECT id FROM many WHERE v = 9 ORDER BY id",
