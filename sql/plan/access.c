@@ -49,15 +49,18 @@ static double rows_read(const struct access_path *path, double rows, double dist
     return MAX(1.0, MIN(rows, keys * left));
 }
 
-/* Estimates the rows that match equalities on the first parts of an index. Shards count distinct
- * values only for complete keys, so the values of each part are estimated from the sampled rows. */
+/* Estimates the rows that match equalities on the first parts of an index, and the range that may
+ * follow. Shards count distinct values only for complete keys, so the values of each part are
+ * estimated from the sampled rows. */
 static double rows_of_prefix(const struct access_path *path, const struct access_input *input) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     const double all = (double)input->statistics->rows;
     double rows = all;
-    for (uint32_t i = 0; i < path->part_count; i++)
+    for (uint32_t i = 0; i < path->used_columns; i++)
         rows *= path->parts[i].interval_count /
                 distinct_values(path->table, input->statistics, index->parts[i].column, all);
+    if (path->used_columns < path->part_count)
+        rows *= interval_fraction(path->parts[path->used_columns].intervals);
     return MIN(all, rows);
 }
 
@@ -83,6 +86,8 @@ static void path_estimate_by_statistics(struct access_path *path,
     path->is_sampled = !is_empty && access_selectivity(path, input, &size);
     bool is_prefix = path->part_count > 0 && path->used_columns == path->part_count &&
                      path->part_count < path->table->definition->indexes[path->index].part_count;
+    is_prefix |= path->used_columns > 0 && path->used_columns + 1 == path->part_count &&
+                 !path->parts[path->used_columns].is_points && !input->locks;
     if (!path->is_sampled && rows > ASSUMED_TABLE_ROWS)
         path->rows = path->weight = is_prefix ? MAX(path->rows, rows_of_prefix(path, input))
                                               : MIN(path->rows, access_band_rows(path, input));

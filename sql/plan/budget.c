@@ -11,6 +11,9 @@
  *   (BUDGET-3) A cached plan also serves values that match far fewer rows, and it then wastes time
  *       within its budget. So the filters of an expensive plan get size classes (RANGE-3). A cheap
  *       plan has none, because testing the sampled rows would slow each execution down.
+ *   (BUDGET-4) The driving table of a join may read a long index for its order, in the hope that
+ *       the joins reject few rows. The first plan of a statement gets no more budget for that scan
+ *       than for the table's shortest path, so a wrong hope is given up early.
  */
 #include <math.h>
 
@@ -64,8 +67,17 @@ static double scan_work(struct estimator *estimator, const struct plan_node *nod
     if (scan->loose != NULL && !scan->is_streamed) return node->cost;
     if (scan->is_grouped || scan->is_top || scan->matching_rows == 0) return scan->path->rows;
     const double fraction = MIN(1.0, share * node->rows / scan->matching_rows);
+    const double rows = fraction * scan->path->rows;
     estimator->estimate.stops_early |= fraction < EARLY_FRACTION;
-    return fraction * scan->path->rows;
+    struct planner *planner = estimator->planner;
+    if (!scan->is_streamed || scan->want == NULL || planner->input->feedback.observation_count > 0)
+        return rows;
+    const struct plan_mark mark = plan_mark(planner);
+    const double shortest = plan_path_best(planner, scan->want)->rows;
+    plan_release(planner, &mark);
+    if (shortest * COST_MARGIN >= rows) return rows;
+    estimator->estimate.stops_early = true; /* BUDGET-4 */
+    return shortest;
 }
 
 /* Returns the fraction of its input that a node reads to give `share` of its own rows. */

@@ -121,6 +121,21 @@ uint32_t frequent_values(const struct table *table, const struct table_statistic
     return found;
 }
 
+double cost_frequent_rows(const struct access_path *path,
+                          const struct table_statistics *statistics) {
+    if (statistics == NULL || (double)statistics->rows <= ASSUMED_TABLE_ROWS ||
+        path->kind != ACCESS_RANGE || path->part_count != 1 || !access_is_batched(path))
+        return 0;
+    const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
+    struct frequent_value value;
+    const bool is_found = frequent_values(path->table, statistics, column, &value, 1) > 0;
+    return is_found && value.rows > COST_MARGIN * path->rows ? value.rows : 0;
+}
+
+double cost_of_skew(double rows, double frequent_rows) {
+    return sqrt(rows * (rows + frequent_rows)) - rows;
+}
+
 void cost_discount_skew(struct access_path *path, const struct table_statistics *statistics) {
     if (path->cold_row_cost == 0 || path->kind != ACCESS_RANGE || path->is_sampled) return;
     const struct index_definition *index = &path->table->definition->indexes[path->index];

@@ -45,6 +45,8 @@
  * outer row. The alternative must be cheaper by this factor, because the number of outer rows is
  * only a rough estimate. */
 #define COST_MARGIN 2
+/* The cost of finding one end of a prefix's entries in all shards, and of sending those rows. */
+#define COST_PREFIX (COST_MARGIN * SHARDS_ASSUMED * COST_SHARD_RANGE)
 
 /* Returns the fraction of the rows that are only on disk, or 0 if they are too few to matter. */
 double cost_cold_share(const struct table_statistics *statistics);
@@ -84,6 +86,11 @@ struct frequent_value {
  * frequent first, and returns their number. NULL does not count. */
 uint32_t frequent_values(const struct table *table, const struct table_statistics *statistics,
                          uint32_t column, struct frequent_value *values_out, uint32_t count_max);
+/* Returns the rows of the most frequent key of a lookup by one column, or 0 if none stands out. */
+double cost_frequent_rows(const struct access_path *path,
+                          const struct table_statistics *statistics);
+/* Returns the cost that such a key adds to lookups of `rows` rows on average (JOIN-ORDER-10). */
+double cost_of_skew(double rows, double frequent_rows);
 /* distinct_is_unknown returns true if no index counts the column's values and no value occurs twice
  * in the sample. distinct_values is then only an upper bound, and the true number is probably at
  * least DISTINCT_UNKNOWN_MIN. */

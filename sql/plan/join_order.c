@@ -31,6 +31,9 @@
  *   (JOIN-ORDER-9) A small table is hashed by an equality instead of being read in a range for each
  *       outer row. The ranges would save at most a few round trips. They cost one for every outer
  *       row that the estimate lacks, as when the outer table was empty a moment ago.
+ *   (JOIN-ORDER-10) The keys of a lookup may include a very frequent one, because the conditions on
+ *       the outer rows often favour it: large tenants are those who pay. The lookup is charged the
+ *       geometric mean of its rows with and without that key, as in JOIN-ORDER-7.
  *
  * The estimated size of a join is the product of its relations' sizes and its conditions'
  * selectivity. Conditions are usually correlated, so only the most selective one counts in full.
@@ -99,6 +102,7 @@ struct found_lookup {
     bool is_range;    /* no column of the index is compared for equality */
     struct lookup_cost cost;
     double rows;                /* for one key */
+    double frequent_rows;       /* the rows of the most frequent key, or 0 (JOIN-ORDER-10) */
     struct join_estimate merge; /* one run of an index merge; its cost is 0 if there is none */
 };
 
@@ -197,6 +201,19 @@ static double values_in_use(const struct search *search, const struct expr *side
     return span * COST_MARGIN < values ? sqrt(values * MAX(span, rows)) : values;
 }
 
+/* Returns the least selectivity of an equality that explains the rows which an unfinished execution
+ * has looked up by the column `side`, or 0 if it has not. */
+static double selectivity_observed(const struct search *search, const struct expr *side,
+                                   const struct expr *key) {
+    if (side->kind != EXPR_COLUMN || side->table->kind != BOUND_BASE) return 0;
+    const struct access_observation *seen = plan_observed(search->planner, side->table);
+    const double key_rows = access_observed_key_rows(seen, side->table->base, side->column);
+    if (key_rows == 0) return 0;
+    const double rows = search->facts[__builtin_ctzll(relations_of_expr(search, side))].rows;
+    const double keys = search->facts[__builtin_ctzll(relations_of_expr(search, key))].rows;
+    return MIN(1.0, MIN(key_rows, (double)seen->row_count / MAX(keys, 1.0)) / MAX(rows, 1.0));
+}
+
 static double equality_selectivity(const struct search *search, const struct expr *left,
                                    const struct expr *right) {
     double left_values = side_values(search, left), right_values = side_values(search, right);
@@ -204,7 +221,9 @@ static double equality_selectivity(const struct search *search, const struct exp
     right_values = values_in_use(search, left, right, right_values);
     if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_UNKNOWN_MIN);
     if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_UNKNOWN_MIN);
-    return 1 / MAX(left_values, right_values);
+    const double observed =
+        fmax(selectivity_observed(search, left, right), selectivity_observed(search, right, left));
+    return fmax(observed, 1 / MAX(left_values, right_values));
 }
 
 static bool have_common_column(const struct edge *a, const struct edge *b) {
@@ -393,6 +412,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
                      (uint32_t)__builtin_popcountll(path->covered) == want.conjunct_count;
     if (needs_one)
         found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS) * (1 + path->cold_row_cost);
+    else if (found.is_possible && !plan_statement_may_lock(planner))
+        found.frequent_rows = cost_frequent_rows(path, plan_statistics(planner, table->base));
     plan_release(planner, &mark);
     return found;
 }
@@ -541,6 +562,7 @@ static struct join_path join_path_extend(struct search *search, uint64_t set,
         cost = merge_locks ? MIN(cost, outer_rows * COST_REQUEST) : merge_cost;
     } else if (lookup->is_possible || follows_one_row) {
         double other = lookup->cost.once + outer_rows * lookup->cost.each;
+        other += cost_of_skew(outer_rows * lookup->rows, lookup->frequent_rows);
         const bool is_risky = lookup->is_range && pairing.has_key && cost < HASH_COST_SMALL;
         /* A locking read can stop at its LIMIT only through lookup joins. */
         const bool must_stop = search->needs_leader && search->leader != 0;

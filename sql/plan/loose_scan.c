@@ -26,9 +26,7 @@
 /* The cost of a request to all shards that must wait for the previous one, such as a seek that the
  * SQL daemon makes (EXEC-SKIP-3). */
 #define COST_SEEK (COST_MARGIN * COST_REQUEST)
-/* The cost of finding one end of a prefix's entries in all shards, and of sending those rows. */
-#define COST_PREFIX (COST_MARGIN * SHARDS_ASSUMED * COST_SHARD_RANGE)
-#define SEEKS_MIN   64
+#define SEEKS_MIN 64
 /* matching rows returned per key range, assuming one from each of 8 shards */
 #define ROWS_AHEAD 8.0
 
@@ -225,7 +223,9 @@ static bool candidate_make(struct planner *planner, const struct needs *needs, u
         (double)input.statistics->rows)
         return false;
     if (!conditions_fit(planner, want, out)) return false;
-    double passed_over = out->prefixes * ROWS_AHEAD / plan_selectivity(planner, want, out->decided);
+    const double selectivity = plan_selectivity(planner, want, out->decided);
+    const bool is_late = selectivity < 1 && !plan_expects_early_stop(planner); /* BUDGET-2 */
+    const double passed_over = is_late ? INFINITY : out->prefixes * ROWS_AHEAD / selectivity;
     out->cost =
         3 * COST_SEEK + seeking + MIN(out->path->rows, passed_over) * (1 + loose->reads_last);
     return true;

@@ -15,9 +15,11 @@
 #include "sql/plan/private.h"
 
 /* Each shard looks for a whole LIMIT of matches, so the gain must be that of many shards. In a
- * join, the other path also pays for joining all its rows. */
+ * join, the other path also pays COST_KEY for joining each of its rows. */
 #define GAIN_MIN        8
-#define JOINED_GAIN_MIN 2
+#define JOINED_GAIN_MIN 1
+/* A statement that locks has no budget, so it takes a smaller risk. */
+#define LOCKING_JOINED_GAIN_MIN 2
 
 static bool is_plain_read(const struct planner *planner, const struct scan_goal *want) {
     return planner->modify == NULL && want->table->lock_mode == LOCK_NONE;
@@ -38,8 +40,7 @@ struct access_path *plan_path_through(struct planner *planner, const struct plan
 
 bool plan_scan_may_change(const struct planner *planner, const struct plan_scan *scan) {
     return !scan_path_is_final(scan) && is_plain_read(planner, scan->want) && !scan->is_gathered &&
-           scan->bloom_filter_count == 0 && !scan->is_streamed && scan->limit == NULL &&
-           !scan->is_top && scan->path->match == NULL;
+           !scan->is_streamed && scan->limit == NULL && !scan->is_top && scan->path->match == NULL;
 }
 
 bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct access_path *path) {
@@ -50,6 +51,10 @@ bool plan_scan_change(struct planner *planner, struct plan_scan *scan, struct ac
     if (status != STATUS_OK) return false;
     other->want = scan->want;
     other->matching_rows = scan->matching_rows;
+    other->bloom_filters = scan->bloom_filters;
+    other->bloom_filter_count = scan->bloom_filter_count;
+    if (other->bloom_filter_count > 0 && plan_scan_push(planner, other, NULL) != STATUS_OK)
+        return false;
     *scan = *other;
     return true;
 }
@@ -66,14 +71,26 @@ static bool gives_order(struct planner *planner, const struct scan_goal *want,
            plan_path_has_order(planner, &scan, query, query->arms[0].select, &goes_back);
 }
 
+static double gain_needed(const struct planner *planner, const struct bound_query *query) {
+    const struct bound_select *select = query->arms[0].select;
+    if (query->limit == NULL) return GAIN_MIN;
+    if (plan_statement_may_lock(planner))
+        return select->table_count > 1 ? LOCKING_JOINED_GAIN_MIN : GAIN_MIN;
+    bool joins = select->table_count > 1;
+    for (uint32_t i = 0; i < select->row_subquery_count; i++) {
+        const enum bound_subquery_kind kind = select->row_subqueries[i]->kind;
+        joins |= kind == SUBQUERY_EXISTS || kind == SUBQUERY_IN;
+    }
+    return joins ? JOINED_GAIN_MIN : GAIN_MIN;
+}
+
 /* Returns a path in the query's order that is expected to find the first rows at much less cost
  * than `best`, or NULL. A query without LIMIT stands for MIN or MAX, which need one row. */
 struct access_path *plan_ordered_path(struct planner *planner, const struct scan_goal *want,
                                       const struct access_path *best,
                                       const struct bound_query *query) {
     const struct access_input input = plan_access_input(planner, want);
-    const double gain =
-        query->arms[0].select->table_count > 1 && query->limit != NULL ? JOINED_GAIN_MIN : GAIN_MIN;
+    const double gain = gain_needed(planner, query);
     struct access_path *found = NULL;
     /* `selectivity` is the fraction of a path that is read before the LIMIT is reached. It is 0
      * until it has been estimated. */

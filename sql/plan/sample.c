@@ -11,7 +11,8 @@
  *       country = ..` are correlated.
  *   (SAMPLE-3) They may also be correlated with the conditions that the access path covers. So only
  *       the sampled rows in the path count. These may be few, and the selectivity in the whole
- *       sample counts as PRIOR_ROWS more of them.
+ *       sample counts as PRIOR_ROWS more of them. If no row passes at all, the sample shows no
+ *       correlation, and the estimate is that of the whole sample.
  */
 #include "cluster/statistics.h"
 #include "sql/expr/node.h"
@@ -123,6 +124,7 @@ static double selectivity_of_rows(struct sample *sample, const struct bound_tabl
         arena_release(sample->eval.arena, &mark);
     }
     const double overall = (passed + 0.5) / (sample->row_count + 1);
+    if (passed == 0) return overall;
     return (passed_in_path + PRIOR_ROWS * overall) / (in_path + PRIOR_ROWS);
 }
 

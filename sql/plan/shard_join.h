@@ -19,6 +19,7 @@ struct plan_shard_step {
 
 /* A second way to read the scanned table, by the keys of a broadcast join (shard_join_probe.c). */
 struct plan_shard_probe {
+    double frequent_rows;  /* The rows of the most frequent key, or 0 (JOIN-ORDER-10). */
     struct plan_scan scan; /* Its path reads the slots of that join's inner side. */
     uint32_t place;        /* The position of the join in `steps`. */
     bool asks_all_shards;  /* The index does not begin with the shard key. */

@@ -31,8 +31,9 @@ double plan_probe_cost(const struct plan_shard_probe *probe, double key_count,
                        uint32_t shard_count) {
     const struct access_path *path = probe->scan.path;
     const double searches = probe->asks_all_shards ? shard_count : 1;
-    return key_count *
-           (searches * (COST_SHARD_SEARCH + path->cold_key_cost) + plan_scan_cost_in_shards(path));
+    return cost_of_skew(key_count * path->rows, probe->frequent_rows) +
+           key_count * (searches * (COST_SHARD_SEARCH + path->cold_key_cost) +
+                        plan_scan_cost_in_shards(path));
 }
 
 bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities,
@@ -45,6 +46,7 @@ bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities
         return false;
     const uint32_t routing = table_routing_part_count(path->table, path->index, planner->arena);
     probe_io->scan.path = path;
+    probe_io->frequent_rows = cost_frequent_rows(path, plan_statistics(planner, path->table));
     probe_io->asks_all_shards = routing == 0 || routing > path->part_count;
     return true;
 }

@@ -9,18 +9,28 @@
  *       executor can then simply read the rest of the index in full.
  *   (PLAN-SKIP-2) A locking read never uses a skip scan, because a new value could be inserted
  *       between two requests.
+ *   (PLAN-SKIP-3) Under a LIMIT, the first column may have more values if the index has all columns
+ *       that are read, as MySQL requires. Matches that lie together at the end of the table, such
+ *       as the latest changes, are spread over those values, so the scan stops much sooner.
  */
 #include <math.h>
 
 #include "cluster/statistics.h"
 #include "sql/plan/cost.h"
-#include "sql/plan/private.h"
+#include "sql/plan/shard_join_private.h"
 
 #define VALUES_MAX 100.0
 
 static bool has_few_kinds(const struct index_part *part, const struct column_type *type) {
     return part->prefix_chars == 0 && (part->flags & INDEX_PART_DESCENDING) == 0 &&
            type->kind != COLUMN_ENUM && type->kind != COLUMN_SET && type->kind != COLUMN_JSON;
+}
+
+/* PLAN-SKIP-3 */
+static bool may_skip_many(const struct planner *planner, const struct scan_goal *want,
+                          const struct access_path *path) {
+    return planner->has_limit && !plan_statement_may_lock(planner) &&
+           plan_table_is_in_shards(path->table) && cost_index_suffices(want->table, path->index);
 }
 
 /* Returns the cost of a skip scan through `path`, and sets its estimated rows. Returns INFINITY if
@@ -33,8 +43,11 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
     double rows = (double)statistics->rows;
     if (!has_few_kinds(first, &table->definition->columns[first->column].type)) return INFINITY;
     double values = distinct_values(table, statistics, first->column, rows);
-    if (values > VALUES_MAX) return INFINITY;
+    const bool has_many = values > VALUES_MAX;
+    if (has_many && (values * COST_PREFIX > rows || !may_skip_many(planner, want, path)))
+        return INFINITY;
     path->rows = path->weight = MAX(1.0, rows * plan_selectivity(planner, want, ~path->covered));
+    if (has_many) return values * COST_PREFIX + cost_read(path, path->rows);
     return (values + 1) * COST_REQUEST + values * COST_KEY + cost_read(path, path->rows);
 }
 

@@ -8,7 +8,7 @@
  *
  *   (MIN-MAX-1) With a filter, the first row that passes may be at the far end of the index. So a
  *       path that does not cover all conditions is used only if the estimates favour it
- *       (plan/ordered_path.c).
+ *       (plan/ordered_path.c). Its budget then ends a search that takes too long (BUDGET-2).
  *   (MIN-MAX-2) The range excludes NULLs, which sort first but which MIN ignores.
  */
 #include "sql/expr/aggregate.h"
@@ -54,7 +54,6 @@ static void path_leave_out_nulls(struct planner *planner, struct access_path *pa
 static bool path_narrow(struct planner *planner, struct access_path *path, uint32_t column) {
     uint32_t part = 0;
     if (path->arm_count > 0 || plan_path_order(path, column, &part) == PATH_UNORDERED) return false;
-    path->rows = 1;
     /* The path already restricts the column, so it is usable if its ranges contain no NULL. */
     if (part < path->part_count) return !access_part_has_null(&path->parts[part]);
     if (part < path->table->definition->indexes[path->index].part_count)
@@ -102,16 +101,21 @@ static enum status scan_of_end(struct planner *planner, const struct plan_scan *
     struct scan_goal want = {.table = (struct bound_table *)(uintptr_t)scan->bound,
                              .known = slots_new(planner),
                              .row_slot = UINT32_MAX};
+    double matching_rows = 0;
     if (path == NULL) {
         path = path_by_cost(planner, scan, column);
         if (path == NULL) return STATUS_NOT_FOUND;
         want = *scan->want;
+        matching_rows = scan->matching_rows;
+    } else {
+        path->rows = 1;
     }
     enum status status = plan_scan_with(planner, &want, path, out);
     if (status != STATUS_OK) return status;
     uint32_t part = 0;
     bool falls = plan_path_order(path, column->column, &part) == PATH_DESCENDING;
     (*out)->order = SCAN_INDEX_ORDER;
+    (*out)->matching_rows = matching_rows;
     (*out)->is_descending = (aggregate_kind_of(aggregate) == AGGREGATE_KIND_MAX) != falls;
     return STATUS_OK;
 }

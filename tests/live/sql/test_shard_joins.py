@@ -145,7 +145,7 @@ def test_a_large_lookup_join_needs_few_requests(connection, sales):
     ("join_bloom_filters", bytes_of, "SELECT BIT_XOR(s.id) FROM orders o STRAIGHT_JOIN sales s ON s.orders = o.id "
      "STRAIGHT_JOIN (SELECT id FROM shops LIMIT 100) d ON d.id = s.price WHERE o.id < 3000 AND CRC32(s.code) + s.weight"),
     ("join_bloom_filters", bytes_of, "SELECT COUNT(*), SUM(id) FROM shops WHERE id + 0 IN (SELECT total FROM orders WHERE CRC32(state))"),
-    ("automatic_index", requests_of, "SELECT id, (SELECT MAX(CONCAT(number, city)) FROM items i LEFT JOIN shops s ON s.id = i.orders "
+    ("automatic_index", requests_of, "SELECT @last := id, (SELECT MAX(CONCAT(number, city)) FROM items i LEFT JOIN shops s ON s.id = i.orders "
      "AND s.city <> 'city 2' WHERE i.orders = o.id) FROM orders o WHERE id < 400")))
 def test_a_rule_saves_traffic_and_keeps_the_rows(connection, sales, rule, measure, query):
     got, traffic = run(connection, query), measure(connection, query)

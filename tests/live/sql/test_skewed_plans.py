@@ -9,6 +9,8 @@ from live import Cluster
 
 LATEST = "(SELECT MAX(id) FROM ticket WHERE member = m.id)"
 FIRST_SHOP = "(SELECT id FROM shop WHERE name = 'shop 1')"
+VISITS = ("CREATE TABLE visit (id INT PRIMARY KEY, shop INT NOT NULL, day INT NOT NULL, KEY (shop, day))",
+          "INSERT INTO visit SELECT id, id % 293 + 1, day FROM ticket", "ANALYZE TABLE visit")
 
 
 def connect(cluster):
@@ -18,7 +20,7 @@ def connect(cluster):
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster("--shards", "4", "--sql", "1", "--replicas", "1") as cluster:
-        cluster.mysql(";".join(("CREATE DATABASE d", "USE d", *SCHEMA)))
+        cluster.mysql(";".join(("CREATE DATABASE d", "USE d", *SCHEMA, *VISITS)))
         yield cluster
 
 
@@ -68,6 +70,23 @@ def test_each_statement_does_little_work_and_has_the_effect_of_a_plainer_plan(cl
         assert work < 6000, statement
         plain = statement.replace(LATEST, f"{LATEST} AND t.member = m.id")  # Without the rule, this avoids a Cartesian product.
         assert got == outcome(cursor, plain, f"{rule}=off")[0], statement
+
+
+@pytest.mark.parametrize("statement, work_max", (
+    ("SELECT MIN(id) FROM ticket WHERE day >= 950", 6000),
+    ("SELECT t.id FROM ticket t JOIN shop s ON s.id = t.shop WHERE s.tier = 1 AND t.day >= 930 ORDER BY t.id DESC LIMIT 20", 3000),
+    ("SELECT id FROM ticket t WHERE day >= 950 AND EXISTS (SELECT 1 FROM reply r WHERE r.ticket = t.id) ORDER BY id DESC LIMIT 1", 3000),
+    ("SELECT COUNT(*) FROM reply r JOIN ticket t ON t.id = r.ticket JOIN member m ON m.id = t.member JOIN shop s ON s.id = t.shop "
+     "WHERE t.shop = 1 AND s.tier = 0", 100),
+    ("SELECT 1 FROM visit WHERE day >= 990 LIMIT 1", 3000),
+    ("SELECT v.id FROM visit v JOIN shop s ON s.id = v.shop WHERE v.day >= 800 ORDER BY v.id DESC LIMIT 20", 3000),
+))
+def test_a_statement_that_repeats_reads_few_rows_in_spite_of_correlated_columns(cluster, statement, work_max):
+    cursor = connect(cluster)
+    expected, _ = measured(cursor, statement)
+    rows, work = measured(cursor, statement)
+    assert not isinstance(rows, int) and rows == expected
+    assert work < work_max
 
 
 def test_two_workers_take_different_rows_of_a_frequent_state_after_a_rare_one():
