@@ -32,6 +32,7 @@
 
 #include "base/grow.h"
 #include "cluster/statistics.h"
+#include "row/table/spatial_key.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
@@ -336,8 +337,12 @@ static bool has_choice_by_size(const struct planner *planner) {
     if (ranges->count != 1 || planner->scan_count > 1 || planner->depends_on_ranges)
         return ranges->count > 0;
     const struct plan_scan *scan = planner->last_scan;
+    const struct table_definition *table = ranges->items[0]->table->definition;
+    /* The predicate of a search by area always stays as a filter. */
+    const uint32_t own_count = spatial_key_is(table, &table->indexes[ranges->items[0]->index]);
     bool is_enough = scan != NULL && scan->path == ranges->items[0] && planner->limit == NULL &&
-                     scan->pushed_count + scan->filter_count == 0 && scan->path->cold_row_cost == 0;
+                     scan->pushed_count + scan->filter_count == own_count &&
+                     scan->path->cold_row_cost == 0;
     return ranges->items[0]->index != 0 && !is_enough;
 }
 

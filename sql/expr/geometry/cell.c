@@ -3,7 +3,7 @@
  * The method is that of Böhm, Klump and Kriegel, "XZ-Ordering: A Space-Filling Curve for Objects
  * with Spatial Extension", SSD 1999. Coordinates are mapped to a grid of 2^60 steps on each axis,
  * and a cell of level n is 2^n steps wide. A geometry gets the smallest cell that has the low
- * corner of its box, and that holds the whole box if it is enlarged to twice its width and height.
+ * corner of its box, and that holds the whole box if its width and height are enlarged by half.
  * So a small geometry has a small cell even if it lies on the border of a large one.
  *
  *   cell   | the bits of the low corner's y and x in turns, 15 bytes | level, 1 byte |
@@ -24,9 +24,12 @@
 #include "sql/expr/geometry/measure.h"
 
 #define GRID_BITS      60
-#define GRID_ORIGIN    (UINT64_C(1) << (GRID_BITS - 1))
+#define GRID_MIDDLE    (UINT64_C(1) << (GRID_BITS - 1))
 #define STEPS_PER_UNIT (1 << 20)
 #define LINEAR_MAX     0x1p38 /* Larger coordinates share the outer half of each axis. */
+/* The origin lies at two thirds of its cell on each level. Most data is near it by the measure of
+ * the high levels, so a search needs only one cell of each. */
+#define GRID_ORIGIN (GRID_MIDDLE + UINT64_C(0xaaaaaaaaaaaa))
 
 /* Geometries use only every second level, which halves the ranges of a search. */
 #define LEVEL_STEP           2
@@ -34,17 +37,13 @@
 #define GEOGRAPHIC_LEVEL_MAX 28 /* 256 degrees */
 
 #define COVER_CELLS_MAX 25 /* More cells fit a box better, but each costs a seek in every shard. */
+#define COVER_LEVEL_MIN 8  /* Lower levels would add more seeks than they save rows. */
 
 /* Longitudes wrap around at the 180th meridian and meet at the poles. A geographic box must stay
  * this many steps away from both. */
 #define SEAM_STEPS        1024
 #define WIDTH_DEGREES_MAX 120
 #define ROUNDING_STEPS    16 /* Covers the rounding errors of predicates on an ellipsoid. */
-
-/* A box on the grid, or in the cells of one level. Both corners belong to it. */
-struct grid_box {
-    uint64_t low_x, low_y, high_x, high_y;
-};
 
 /* ---- boxes ---- */
 
@@ -56,17 +55,12 @@ static uint64_t grid_of(double coordinate) {
     uint64_t bits, first_bits;
     memcpy(&bits, &size, sizeof bits);
     memcpy(&first_bits, &(double){LINEAR_MAX}, sizeof first_bits);
-    const uint64_t steps = GRID_ORIGIN / 2 + (bits - first_bits) / 16;
+    const uint64_t steps = GRID_MIDDLE / 2 + (bits - first_bits) / 16;
     return coordinate < 0 ? GRID_ORIGIN - steps : GRID_ORIGIN + steps;
 }
 
 static struct grid_box box_grown(struct grid_box box, uint64_t x, uint64_t y) {
     return (struct grid_box){box.low_x - x, box.low_y - y, box.high_x + x, box.high_y + y};
-}
-
-static struct grid_box box_at_level(struct grid_box box, uint32_t level) {
-    return (struct grid_box){box.low_x >> level, box.low_y >> level, box.high_x >> level,
-                             box.high_y >> level};
 }
 
 /* Extends the box of the vertices to the edges, which bulge towards a pole. An edge that spans w
@@ -83,6 +77,22 @@ static bool box_take_bulge(const struct srs *srs, struct grid_box *box_io) {
     return true;
 }
 
+bool cell_box_of(struct geometry_work *work, const struct srs *srs,
+                 const struct geometry_paths *paths, struct grid_box *out) {
+    if (paths->count == 0 || !geometry_is_well_formed(work, paths)) return false;
+    const struct box box = measure_extent(work, paths);
+    if (work->status != STATUS_OK) return false;
+    *out = (struct grid_box){grid_of(box.low.x), grid_of(box.low.y), grid_of(box.high.x),
+                             grid_of(box.high.y)};
+    return !srs_is_geographic(srs) || box_take_bulge(srs, out);
+}
+
+bool cell_boxes_are_apart(const struct grid_box *a, const struct grid_box *b) {
+    const struct grid_box near = box_grown(*a, ROUNDING_STEPS, ROUNDING_STEPS);
+    return near.high_x < b->low_x || b->high_x < near.low_x || near.high_y < b->low_y ||
+           b->high_y < near.low_y;
+}
+
 /* Finds a box around a value, and returns its reference system. Returns NULL if the value has no
  * reliable box (CELL-2). */
 static const struct srs *box_of_value(struct geometry_work *work, struct slice value,
@@ -92,15 +102,13 @@ static const struct srs *box_of_value(struct geometry_work *work, struct slice v
     if (!geometry_decode(work, value, &geometry, &srid)) return NULL;
     const struct srs *srs = srs_find(srid);
     const struct geometry_paths paths = geometry_flatten(work, &geometry);
-    if (srs == NULL || paths.count == 0 || !geometry_is_well_formed(work, &paths)) return NULL;
-    const struct box box = measure_extent(work, &paths);
-    if (work->status != STATUS_OK) return NULL;
-    *box_out = (struct grid_box){grid_of(box.low.x), grid_of(box.low.y), grid_of(box.high.x),
-                                 grid_of(box.high.y)};
-    return !srs_is_geographic(srs) || box_take_bulge(srs, box_out) ? srs : NULL;
+    return srs != NULL && cell_box_of(work, srs, &paths, box_out) ? srs : NULL;
 }
 
 /* ---- cells ---- */
+
+/* Returns how many steps a geometry may reach beyond the high sides of its cell. */
+static uint64_t overhang_of(uint32_t level) { return (UINT64_C(1) << level) / 2; }
 
 static struct cell cell_at(uint64_t x, uint64_t y, uint32_t level) {
     static const uint8_t spread[16] = {0, 1, 4, 5, 16, 17, 20, 21, 64, 65, 68, 69, 80, 81, 84, 85};
@@ -115,9 +123,9 @@ struct cell cell_of(struct geometry_work *work, struct slice value) {
     struct grid_box box;
     if (box_of_value(work, value, &box) == NULL) return (struct cell){0};
     for (uint32_t level = 0; level <= LEVEL_MAX; level += LEVEL_STEP) {
-        const struct grid_box cells = box_at_level(box, level);
-        if (cells.high_x - cells.low_x <= 1 && cells.high_y - cells.low_y <= 1)
-            return cell_at(cells.low_x << level, cells.low_y << level, level);
+        const uint64_t x = box.low_x >> level << level, y = box.low_y >> level << level;
+        const uint64_t enlarged = (UINT64_C(1) << level) + overhang_of(level);
+        if (box.high_x - x < enlarged && box.high_y - y < enlarged) return cell_at(x, y, level);
     }
     return (struct cell){0};
 }
@@ -135,15 +143,13 @@ static void cover_add(struct cell_cover *cover, struct arena *arena, struct cell
     cover->ranges[cover->count++] = (struct cell_range){first, at > 0 ? next : last};
 }
 
-/* Returns the cells of a level whose geometries may touch the box. A geometry with an extent may
- * reach into the next cell. */
+/* Returns the numbers of the cells of a level whose geometries may touch the box. */
 static struct grid_box cells_near(struct grid_box box, uint32_t level,
                                   const struct column_type *column) {
-    struct grid_box cells = box_at_level(box, level);
-    if (column->geometry == GEOMETRY_POINT) return cells;
-    cells.low_x -= cells.low_x > 0;
-    cells.low_y -= cells.low_y > 0;
-    return cells;
+    const uint64_t overhang = column->geometry == GEOMETRY_POINT ? 0 : overhang_of(level);
+    return (struct grid_box){(box.low_x - MIN(box.low_x, overhang)) >> level,
+                             (box.low_y - MIN(box.low_y, overhang)) >> level, box.high_x >> level,
+                             box.high_y >> level};
 }
 
 static bool cells_are_few(struct grid_box cells) {
@@ -161,7 +167,7 @@ bool cell_cover(struct geometry_work *work, struct slice area, const struct colu
     const uint32_t top = column->geometry == GEOMETRY_POINT ? 0
                          : srs_is_geographic(srs)           ? GEOGRAPHIC_LEVEL_MAX
                                                             : LEVEL_MAX;
-    uint32_t first = 0;
+    uint32_t first = top == 0 ? 0 : COVER_LEVEL_MIN;
     while (!cells_are_few(cells_near(box, first, column))) first++;
     *out = (struct cell_cover){0};
     cover_add(out, work->arena, (struct cell){0}, (struct cell){0}); /* CELL-2 */

@@ -13,6 +13,7 @@
  * divides the resulting error by the square of their number. */
 #define AREA_PIECES       16
 #define AREA_LONG_DEGREES 0.01
+#define ROUNDING_DEGREES  1e-9
 
 static struct edge edge_of(const struct geometry_path *path, uint32_t end) {
     return (struct edge){path->points[end - 1], path->points[end]};
@@ -68,6 +69,25 @@ struct ring_measure measure_ring(struct geometry_work *work, const struct srs *s
         twice += (edge.from.x + edge.to.x) * (edge.to.y - edge.from.y);
     }
     return (struct ring_measure){.area = twice / 2};
+}
+
+/* Below 80 degrees of latitude, a ring of p <= 2 degrees around may be taken for a planar one. The
+ * bulging edges and the converging meridians change its area by less than p^3 / 32. */
+struct ring_measure measure_ring_direction(struct geometry_work *work, const struct srs *srs,
+                                           const struct geometry_path *ring) {
+    const struct coordinate first = ring->points[0];
+    if (!srs_is_geographic(srs) || fabs(first.y) > 79 ||
+        !coordinate_equal(first, ring->points[ring->count - 1]))
+        return measure_ring(work, srs, ring);
+    double area = 0, around = 0;
+    for (uint32_t i = 1; i < ring->count && geometry_step(work); i++) {
+        const struct edge edge = edge_of(ring, i);
+        area += ((edge.from.x + edge.to.x) / 2 - first.x) * (edge.to.y - edge.from.y);
+        around += fabs(edge.to.x - edge.from.x) + fabs(edge.to.y - edge.from.y);
+    }
+    const double error = around * (around * around / 32 + ROUNDING_DEGREES);
+    return around <= 2 && fabs(area) > error ? (struct ring_measure){.area = area}
+                                             : measure_ring(work, srs, ring);
 }
 
 bool measure_orient(struct geometry_work *work, const struct srs *srs,

@@ -17,6 +17,10 @@ struct ring_measure {
  * sides. */
 struct ring_measure measure_ring(struct geometry_work *work, const struct srs *srs,
                                  const struct geometry_path *ring);
+/* Works like measure_ring, but only the sign of the area is right. That is far cheaper for a small
+ * ring on an ellipsoid. */
+struct ring_measure measure_ring_direction(struct geometry_work *work, const struct srs *srs,
+                                           const struct geometry_path *ring);
 /* Makes shells counterclockwise and holes clockwise. Returns whether it has reversed a ring. */
 bool measure_orient(struct geometry_work *work, const struct srs *srs,
                     const struct geometry_paths *paths);

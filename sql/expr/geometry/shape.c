@@ -33,7 +33,7 @@ static void add_path(struct shape *shape, const struct geometry_path *path) {
     const bool is_ring = path->role == PATH_SHELL || path->role == PATH_HOLE;
     bool is_reversed = false;
     if (is_ring) {
-        struct ring_measure ring = measure_ring(shape->work, shape->srs, path);
+        struct ring_measure ring = measure_ring_direction(shape->work, shape->srs, path);
         is_reversed = (ring.area < 0) == (path->role == PATH_SHELL);
         if (ring.has_north_pole) shape->north_winding += path->role == PATH_SHELL ? 1 : -1;
     }

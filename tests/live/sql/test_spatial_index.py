@@ -97,6 +97,22 @@ def test_an_edge_is_found_where_it_bulges_towards_the_pole(sql):
         assert sql.compare(f"SELECT id FROM t {{hint}} WHERE ST_Intersects(g, {area})")[0] == [(1,), (2,)]
 
 
+def test_small_polygons_on_an_ellipsoid_relate_as_in_a_plane(sql):
+    """The sides of the two boxes are never close, so the bulges of their edges decide nothing."""
+    chance = random.Random(1)
+
+    def box(offset):
+        (a, c), (b, d) = ([40 + (n + offset) / 100 for n in chance.sample(range(6), 2)] for _ in "xy")
+        return f"POLYGON(({a} {b},{c} {b},{c} {d},{a} {d},{a} {b}))"
+
+    for _ in range(200):
+        pair = box(0), box(0.5)
+        calls = ", ".join(f"ST_{name}(@a, @b)" for name in ("Within", "Contains", "Overlaps", "Touches", "Disjoint", "Equals"))
+        plane, ellipsoid = (sql(f"SET @a = ST_GeomFromText('{pair[0]}', {srid}), @b = ST_GeomFromText('{pair[1]}', {srid})", f"SELECT {calls}")
+                            for srid in PLACES)
+        assert plane == ellipsoid, pair
+
+
 def create_grid(sql, shape="POINT(x, y)", column="POINT", srid=0, key=", SPATIAL KEY (g)"):
     """Creates a table with one shape at each point of a grid of 64 by 64."""
     sql(f"CREATE TABLE t (id INT PRIMARY KEY, n INT, g {column} NOT NULL SRID {srid}{key})",

@@ -4,7 +4,9 @@
 #include <math.h>
 
 #include "base/codec/hex.h"
+#include "base/random.h"
 #include "sql/expr/geometry/cell.h"
+#include "sql/expr/geometry/measure.h"
 #include "sql/expr/geometry/relate.h"
 #include "tests/unit/base/chunks.h"
 
@@ -134,10 +136,10 @@ Test(geometry, cells_keep_their_stored_format) {
         uint32_t srid;
         const char *text, *cell;
     } cases[] = {
-        {0, "POINT(1.5 -0.1)", "6aaaaaaaaaaaaaaaaaabe82828282800"},
-        {0, "POINT(-1e300 1e12)", "a01003e203cdd2259d1d555540441500"},
-        {0, "LINESTRING(-1 -1,2 1)", "3ffffffffffffffffff0000000000016"},
-        {4326, "LINESTRING(10 48.1,20 49)", "c0000000000000000800000000000018"},
+        {0, "POINT(1.5 -0.1)", "c00000ccccccccccccd8864646464400"},
+        {0, "POINT(-1e300 1e12)", "a0100c2ef0361efe24a4cccc8d998900"},
+        {0, "LINESTRING(-1 -1,2 1)", "c00000ccccccccccccc0000000000016"},
+        {4326, "LINESTRING(10 48.1,20 49)", "c00000cccccccccce700000000000018"},
         {4326, "POINT(180 0)", "00000000000000000000000000000000"},
         {0, "LINESTRING(0 0,1e10 0)", "00000000000000000000000000000000"},
     };
@@ -148,5 +150,26 @@ Test(geometry, cells_keep_their_stored_format) {
         const struct cell cell = cell_of(&work, geometry_encode(&work, &geometry, cases[i].srid));
         hex_encode(slice_of(cell.bytes, CELL_BYTES), HEX_LOWER, digits);
         cr_assert_str_eq(digits, cases[i].cell);
+    }
+}
+
+/* The rings are often thin or cross themselves, so their planar area may have the wrong sign. */
+Test(geometry, the_direction_of_a_small_ring_is_that_of_its_area) {
+    const struct srs *srs = srs_find(SRID_WGS84);
+    struct random random;
+    random_open(&random, 1);
+    for (uint32_t round = 0; round < 20000; round++) {
+        struct coordinate points[6];
+        const struct geometry_path ring = {points, 4 + round % 3, PATH_SHELL};
+        const double south = 80 - 160 * pow(random_unit(&random), 4);
+        const double width = pow(0.001, random_unit(&random));
+        const double height = width * pow(0.0001, random_unit(&random)), slope = round % 2;
+        for (uint32_t i = 0; i < ring.count; i++) {
+            const double x = width * random_unit(&random);
+            points[i] = (struct coordinate){x, south + slope * x + height * random_unit(&random)};
+        }
+        points[ring.count - 1] = points[0];
+        cr_assert_eq(measure_ring_direction(&work, srs, &ring).area < 0,
+                     measure_ring(&work, srs, &ring).area < 0, "round %u", round);
     }
 }
