@@ -80,6 +80,23 @@ static size_t packed_size(const struct redis_field *field) {
            field->value.size;
 }
 
+/* Copies a value that a script has lent, over the field's previous one if possible (API-3). */
+static struct slice keep_lent(struct redis_group *group, struct redis_field *field,
+                              struct slice value) {
+    const bool is_own = field->capacity_bits != 0 && field->item_count == group->item_count;
+    uint8_t *bytes = (uint8_t *)(uintptr_t)field->value.data;
+    if (!is_own || value.size > BIT(field->capacity_bits)) {
+        /* A field that is written once takes no spare room, and keeps only the power below. */
+        field->capacity_bits = (uint8_t)(63 - __builtin_clzll(value.size) + is_own);
+        field->item_count = group->item_count;
+        const size_t capacity = MAX(value.size, (size_t)BIT(field->capacity_bits));
+        if (!redis_has_room(group, capacity)) return field->value;
+        bytes = arena_alloc(group->arena, capacity);
+    }
+    waiter_count(group->waiter, value.size);
+    return slice_of(memcpy(bytes, value.data, value.size), value.size);
+}
+
 bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
                     struct slice value) {
     struct redis_hash *hash = entry->hash;
@@ -87,7 +104,9 @@ bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct
     if (field == NULL) field = append(group, hash, name);
     const bool is_new = !field->is_present;
     if (hash->split != NULL) hash->split->bytes -= MIN(packed_size(field), hash->split->bytes);
-    field->value = value;
+    const bool is_lent = redis_is_lent(group, value) && entry->row == NULL;
+    if (!is_lent) field->capacity_bits = 0;
+    field->value = is_lent ? keep_lent(group, field, value) : value;
     field->is_present = field->is_changed = true;
     if (hash->split != NULL) hash->split->bytes += packed_size(field);
     hash->present_count += is_new;
@@ -150,15 +169,20 @@ static uint8_t *put_sized(struct redis_group *group, uint8_t *at, struct slice b
     return at + bytes.size;
 }
 
+uint64_t redis_hash_bytes(struct redis_group *group, const struct redis_hash *hash) {
+    if (hash->split != NULL) return hash->split->bytes;
+    uint64_t size = 0;
+    waiter_count(group->waiter, hash->count);
+    for (uint32_t i = 0; i < hash->count; i++) size += packed_size(&hash->fields[i]);
+    return size;
+}
+
 void redis_hash_pack(struct redis_group *group, struct redis_entry *entry) {
     struct redis_hash *hash = entry->hash;
     if (entry->type != REDIS_HASH_TYPE || hash == NULL || !hash->is_changed || hash->split != NULL)
         return;
     const struct redis_field *const end = hash->fields + hash->count;
-    size_t size = 0;
-    waiter_count(group->waiter, hash->count);
-    for (const struct redis_field *field = hash->fields; field < end; field++)
-        size += packed_size(field);
+    const size_t size = redis_hash_bytes(group, hash);
     if (!redis_has_room(group, size)) return;
     uint8_t *at = arena_alloc(group->arena, size);
     entry->value = slice_of(at, size);

@@ -36,9 +36,9 @@ void redis_memory(struct redis_group *group, const struct redis_call *call) {
         redis_reply_unknown_subcommand(group, call, "USAGE");
         return;
     }
-    struct redis_entry *entry = call->keys[0];
-    redis_hash_pack(group, entry);
-    const uint64_t bytes = redis_is_split(entry) ? entry->hash->split->bytes : entry->value.size;
+    const struct redis_entry *entry = call->keys[0];
+    const uint64_t bytes =
+        entry->hash != NULL ? redis_hash_bytes(group, entry->hash) : entry->value.size;
     if (entry->type == REDIS_ABSENT)
         redis_reply_null(group);
     else
@@ -51,6 +51,8 @@ static void copy_key(struct redis_group *group, struct redis_entry *from, struct
     redis_entry_delete(to);
     if (redis_is_split(from)) {
         redis_split_copy(group, from->hash, to);
+    } else if (from->value.size > 0 && from->value.data == from->space.bytes) {
+        redis_copy_string(group, to, from->value);
     } else {
         redis_hash_pack(group, from);
         to->type = from->type;
@@ -60,6 +62,9 @@ static void copy_key(struct redis_group *group, struct redis_entry *from, struct
 }
 
 static void move_key(struct redis_entry *from, struct redis_entry *to) {
+    const struct redis_space space = to->space;
+    to->space = from->space;
+    from->space = space;
     to->type = from->type;
     to->value = from->value;
     to->hash = from->hash;

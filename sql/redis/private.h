@@ -14,6 +14,8 @@
 /* A larger hash is split into a row for each field. If it cannot be, the second limit applies. */
 #define REDIS_PACKED_BYTES_MAX (16 * KIB)
 #define REDIS_HASH_BYTES_MAX   (16 * MIB)
+/* A script lends longer values to its commands, and copies shorter ones (API-3). */
+#define REDIS_LENT_BYTES_MIN 128
 
 #define REDIS_DATABASE       "redis"
 #define REDIS_KEYSPACE_TABLE "keyspace"
@@ -39,6 +41,7 @@
 #define REDIS_FLOAT_ERROR   "ERR value is not a valid float"
 #define REDIS_RANGE_ERROR   "ERR value is out of range"
 
+struct group_tally;
 struct redis_call;
 struct redis_group;
 struct redis_row;
@@ -70,6 +73,7 @@ enum redis_flag {
     REDIS_OVERWRITES = 1 << 3, /* Its effect and its reply do not depend on the old values. */
     /* It may use any keys, and runs in a group of its own or in EXEC. */
     REDIS_RUNS_SCRIPT = 1 << 4,
+    REDIS_NO_VALUE = 1 << 5, /* It reads only the type and the expiry of its keys. */
 };
 
 /* Runs a command on the entries of its keys, and adds exactly one reply to the group. */
@@ -105,6 +109,10 @@ struct redis_field {
     struct slice name, value;
     bool is_present; /* A deleted field keeps its place. */
     bool is_changed;
+    /* If capacity_bits is not 0, a script has stored the value in 2^capacity_bits bytes of its own.
+     * No reply points to them while the group has item_count items. */
+    uint8_t capacity_bits;
+    uint32_t item_count;
 };
 
 /* An unpacked hash, or the columns of a row that are not NULL. */
@@ -134,8 +142,14 @@ struct redis_split {
 
 enum redis_type { REDIS_ABSENT, REDIS_STRING_TYPE, REDIS_HASH_TYPE };
 
-/* The state of one key while a group runs. The bytes of a value never change, because replies point
- * to them. */
+/* Memory in which the commands of a group change a string in place (STRING-COMMANDS-1). */
+struct redis_space {
+    uint8_t *bytes;
+    size_t capacity;
+    size_t shown_size; /* Replies point to this many of the first bytes. */
+};
+
+/* The state of one key while a group runs. */
 struct redis_entry {
     struct slice name;
     uint8_t database;
@@ -146,6 +160,7 @@ struct redis_entry {
     struct redis_hash *hash; /* The unpacked hash, or NULL. It is newer than `value`. */
     int64_t expires_ms;      /* In milliseconds since 1970, or 0 for never. */
     uint64_t version;
+    struct redis_space space;
     struct redis_row *row;         /* It is set if the key names a row of a SQL table. */
     const struct key_error *error; /* Why the key cannot be read, or NULL. */
 };
@@ -200,11 +215,12 @@ struct redis_room_request {
 struct redis_client {
     struct redis_options options;
     struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
-    struct arena scratch; /* Holds one page of a scan. */
+    struct arena scratch; /* Holds one page of a scan, or other data of one command. */
     struct redis_multi multi;
     struct redis_ticket key_ticket, shard_ticket;
     struct redis_room_request room;
     struct script_run *script; /* The running script, or NULL. */
+    uint64_t key_spacing;      /* The recent distance between the positions of two keys, or 0. */
     uint8_t database, protocol;
     uint8_t pause_count; /* So many further groups take no risk of sharing (GROUP-COMMIT-7). */
     bool must_close;
@@ -239,6 +255,7 @@ struct redis_group {
     bool is_exec, locks, keeps_transaction;
     bool may_write, has_scripts;
     bool only_overwrites; /* It can write its keys without reading them. */
+    bool needs_values;    /* Some command may use the values of its keys. */
     bool is_shared;       /* The attempt includes keys or commands of other clients. */
     bool lacks_keyspace;  /* An earlier attempt has found no table, so all keys are absent. */
     bool needs_snapshot;  /* An earlier attempt has found a split hash. */
@@ -259,7 +276,8 @@ struct redis_group {
     struct redis_split *splits; /* The split hashes that the group has read or made. */
     uint64_t dropped_bytes;     /* The stored_bytes of those whose rows it has deleted. */
 
-    uint64_t hit_count, miss_count; /* They count only if the attempt succeeds. */
+    uint64_t hit_count, miss_count;       /* They count only if the attempt succeeds. */
+    const struct key_operation *counters; /* The status variables of the running INFO, or NULL. */
 
     struct redis_item *items; /* The replies. */
     uint32_t item_count, item_capacity;
@@ -363,6 +381,11 @@ static inline uint64_t redis_key_bytes(struct slice name, uint64_t value_bytes) 
 /* Returns the shard of a key in the client's database. Returns 0 if the table is missing, or has
  * triggers. */
 uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name);
+/* (fiber) Returns the tallies of all databases (row/table/tally.h), or NULL if the caller must run
+ * `statement`, which counts by a scan. Its last value is a limit, which must be 0 here. */
+const struct group_tally *redis_keyspace_tally(struct redis_group *group,
+                                               struct key_statement statement,
+                                               const struct value *values);
 /* Returns whether the operation has failed because the keyspace's table is missing. */
 bool redis_keyspace_is_missing(const struct key_operation *operation);
 /* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */
@@ -500,6 +523,8 @@ struct redis_field *redis_hash_find(struct redis_group *group, struct redis_hash
 bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
                     struct slice value);
 bool redis_hash_remove(struct redis_group *group, struct redis_entry *entry, struct slice name);
+/* Returns the size of the packed form of a hash, which need not be packed. */
+uint64_t redis_hash_bytes(struct redis_group *group, const struct redis_hash *hash);
 /* Brings entry->value up to date, unless the hash is split. */
 void redis_hash_pack(struct redis_group *group, struct redis_entry *entry);
 
@@ -579,6 +604,8 @@ redis_handler redis_expire, redis_pexpire, redis_expireat, redis_pexpireat, redi
 
 /* Returns whether the call, whose definition has REDIS_OVERWRITES, has no option that reads. */
 bool redis_only_overwrites(const struct redis_call *call);
+/* Gives the key a copy of the string in its own space, and keeps the expiry. */
+void redis_copy_string(struct redis_group *group, struct redis_entry *entry, struct slice value);
 redis_handler redis_get, redis_mget, redis_getdel, redis_getex, redis_getset, redis_set,
     redis_setex, redis_psetex, redis_mset, redis_msetnx, redis_append, redis_strlen, redis_getrange,
     redis_setrange, redis_incr, redis_decr, redis_incrby, redis_decrby, redis_incrbyfloat;
@@ -610,6 +637,10 @@ void redis_script_prepare(struct redis_group *group, const struct redis_call *ca
 /* Returns false unless the script declares exactly one key, and this daemon has its text. */
 bool redis_script_only_key(const struct redis_group *group, const struct redis_call *call,
                            struct slice *key_out);
+/* Returns whether a word may be in the heap of a script, so that it lasts only for its command. */
+static inline bool redis_is_lent(const struct redis_group *group, struct slice word) {
+    return group->client->script != NULL && word.size >= REDIS_LENT_BYTES_MIN;
+}
 /* Frees the client's running script, if it has one, also after its fiber was destroyed. */
 void redis_script_close(struct redis_client *client);
 redis_handler redis_eval, redis_evalsha, redis_script;

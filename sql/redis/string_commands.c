@@ -1,4 +1,9 @@
-/* string_commands.c: the commands for strings and counters. */
+/* string_commands.c: the commands for strings and counters.
+ *
+ *   (STRING-COMMANDS-1) A group keeps one copy of a string, however often it changes. The first
+ *       change moves it to the entry's space, which doubles as it grows. Only a change of bytes to
+ *       which a reply points needs another space.
+ */
 #include "sql/redis/private.h"
 
 /* Replaces the value, and keeps the expiry. */
@@ -9,20 +14,68 @@ static void put_string(struct redis_entry *entry, struct slice value) {
     entry->is_dirty = true;
 }
 
-static void replace_key(struct redis_entry *entry, struct slice value) {
-    put_string(entry, value);
-    entry->expires_ms = 0;
+/* Makes the value `old` with `piece` at `offset`, and zeros in any gap (STRING-COMMANDS-1). */
+static void put_spliced(struct redis_group *group, struct redis_entry *entry, struct slice old,
+                        size_t offset, struct slice piece) {
+    struct redis_space *space = &entry->space;
+    const size_t size = MAX(old.size, offset + piece.size);
+    const bool outgrows = space->bytes != NULL && size > space->capacity;
+    if (space->bytes == NULL || outgrows ||
+        (old.data == space->bytes ? MIN(offset, old.size) : 0) < space->shown_size) {
+        const size_t capacity = MAX(size, MIN(size + (outgrows ? size : size / 16),
+                                              session_packet_bytes_max(group->session)));
+        if (!redis_has_room(group, capacity)) return;
+        *space = (struct redis_space){arena_alloc(group->arena, capacity), capacity, 0};
+    }
+    const size_t moved_size = old.data == space->bytes ? 0 : old.size;
+    const size_t gap_size = offset - MIN(offset, old.size);
+    if (moved_size > 0) memcpy(space->bytes, old.data, moved_size);
+    memset(space->bytes + old.size, 0, gap_size);
+    if (piece.size > 0) memcpy(space->bytes + offset, piece.data, piece.size);
+    waiter_count(group->waiter, moved_size + gap_size + piece.size);
+    put_string(entry, slice_of(space->bytes, size));
 }
 
-static void reply_if_string(struct redis_group *group, const struct redis_entry *entry) {
+void redis_copy_string(struct redis_group *group, struct redis_entry *entry, struct slice value) {
+    put_spliced(group, entry, SLICE_EMPTY, 0, value);
+}
+
+static void replace_key(struct redis_group *group, struct redis_entry *entry, struct slice word,
+                        int64_t expires_ms) {
+    if (redis_is_lent(group, word))
+        redis_copy_string(group, entry, word);
+    else
+        put_string(entry, word);
+    entry->expires_ms = expires_ms;
+}
+
+/* Replies with a part of the value, which later commands must not change (STRING-COMMANDS-1). A
+ * script takes its own copy when the command has ended, so only that command matters. */
+static void reply_part(struct redis_group *group, struct redis_entry *entry, struct slice part) {
+    struct redis_space *space = &entry->space;
+    if (part.size == 0 || entry->value.data != space->bytes) {
+        /* These bytes never change. */
+    } else if (group->client->script != NULL) {
+        arena_reset(&group->client->scratch);
+        if (group->calls->definition->access == REDIS_WRITES)
+            part = arena_copy(&group->client->scratch, part);
+    } else if (part.size <= entry->value.size / 16) {
+        part = arena_copy(group->arena, part);
+    } else {
+        space->shown_size = MAX(space->shown_size, (size_t)(part.data - space->bytes) + part.size);
+    }
+    redis_reply_string(group, part);
+}
+
+static void reply_if_string(struct redis_group *group, struct redis_entry *entry) {
     if (entry->type == REDIS_STRING_TYPE)
-        redis_reply_string(group, entry->value);
+        reply_part(group, entry, entry->value);
     else
         redis_reply_null(group);
 }
 
 /* Replies as GET does, and returns false if that is an error. */
-static bool reply_value(struct redis_group *group, const struct redis_entry *entry) {
+static bool reply_value(struct redis_group *group, struct redis_entry *entry) {
     if (redis_refuses_type(group, entry, REDIS_STRING_TYPE)) return false;
     reply_if_string(group, entry);
     return true;
@@ -83,7 +136,7 @@ void redis_getdel(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_getset(struct redis_group *group, const struct redis_call *call) {
-    if (reply_value(group, call->keys[0])) replace_key(call->keys[0], call->words[2]);
+    if (reply_value(group, call->keys[0])) replace_key(group, call->keys[0], call->words[2], 0);
 }
 
 void redis_getex(struct redis_group *group, const struct redis_call *call) {
@@ -98,10 +151,10 @@ void redis_getex(struct redis_group *group, const struct redis_call *call) {
         !redis_take_expiry(group, call, options.time, options.unit, &at_ms))
         return;
     if (!reply_value(group, entry)) return;
-    if (at_ms != 0)
-        redis_set_expiry(group, entry, at_ms);
-    else if ((options.given & BIT(PERSIST)) != 0 && entry->expires_ms != 0)
-        replace_key(entry, entry->value);
+    if (at_ms != 0) redis_set_expiry(group, entry, at_ms);
+    if ((options.given & BIT(PERSIST)) == 0 || entry->expires_ms == 0) return;
+    entry->expires_ms = 0;
+    entry->is_dirty = true;
 }
 
 static void set(struct redis_group *group, const struct redis_call *call, struct slice value,
@@ -117,7 +170,7 @@ static void set(struct redis_group *group, const struct redis_call *call, struct
         if (!gets) redis_reply_null(group);
         return;
     }
-    ((options->given & BIT(KEEPTTL)) != 0 ? put_string : replace_key)(entry, value);
+    replace_key(group, entry, value, (options->given & BIT(KEEPTTL)) != 0 ? entry->expires_ms : 0);
     if (at_ms != 0) redis_set_expiry(group, entry, at_ms);
     if (!gets) redis_reply_status(group, "OK");
 }
@@ -143,14 +196,14 @@ static bool has_pairs(struct redis_group *group, const struct redis_call *call) 
     return call->word_count % 2 == 1;
 }
 
-static void replace_keys(const struct redis_call *call) {
+static void replace_keys(struct redis_group *group, const struct redis_call *call) {
     for (uint32_t i = 0; i < call->key_count; i++)
-        replace_key(call->keys[i], call->words[2 + 2 * i]);
+        replace_key(group, call->keys[i], call->words[2 + 2 * i], 0);
 }
 
 void redis_mset(struct redis_group *group, const struct redis_call *call) {
     if (!has_pairs(group, call)) return;
-    replace_keys(call);
+    replace_keys(group, call);
     redis_reply_status(group, "OK");
 }
 
@@ -160,7 +213,7 @@ void redis_msetnx(struct redis_group *group, const struct redis_call *call) {
     bool are_absent = true;
     for (uint32_t i = 0; i < call->key_count; i++)
         are_absent &= call->keys[i]->type == REDIS_ABSENT;
-    if (are_absent) replace_keys(call);
+    if (are_absent) replace_keys(group, call);
     redis_reply_integer(group, are_absent);
 }
 
@@ -183,28 +236,20 @@ void redis_getrange(struct redis_group *group, const struct redis_call *call) {
     if (first < 0) first = MAX(first + size, 0);
     if (last < 0) last = MAX(last + size, 0);
     last = MIN(last, size - 1);
-    redis_reply_string(group, is_reversed || first > last
-                                  ? SLICE_EMPTY
-                                  : slice_part(value, (size_t)first, (size_t)(last - first + 1)));
+    reply_part(group, call->keys[0],
+               is_reversed || first > last
+                   ? SLICE_EMPTY
+                   : slice_part(value, (size_t)first, (size_t)(last - first + 1)));
 }
 
-/* Writes `piece` at `offset` of a copy of the value, with zeros in any gap, and replies. */
 static void splice(struct redis_group *group, struct redis_entry *entry, uint64_t offset,
                    struct slice piece) {
-    const struct slice old = entry->value;
     if (offset + piece.size > session_packet_bytes_max(group->session)) {
         redis_reply_error(group, "ERR string exceeds maximum allowed size (max_allowed_packet)");
         return;
     }
-    const size_t size = MAX(old.size, offset + piece.size);
-    if (!redis_has_room(group, size)) return;
-    uint8_t *bytes = arena_alloc(group->arena, size);
-    if (old.size > 0) memcpy(bytes, old.data, old.size);
-    if (offset > old.size) memset(bytes + old.size, 0, offset - old.size);
-    if (piece.size > 0) memcpy(bytes + offset, piece.data, piece.size);
-    waiter_count(group->waiter, size);
-    put_string(entry, slice_of(bytes, size));
-    redis_reply_integer(group, (int64_t)size);
+    put_spliced(group, entry, entry->value, offset, piece);
+    redis_reply_integer(group, (int64_t)entry->value.size);
 }
 
 void redis_append(struct redis_group *group, const struct redis_call *call) {
