@@ -12,6 +12,7 @@
 
 struct cluster;
 struct expiry_filter;
+struct group_tally;
 struct row_write;
 struct scan_spec;
 struct schema;
@@ -43,6 +44,12 @@ enum expired_rows {
 void txn_set_expired(struct txn *txn, enum expired_rows expired);
 /* Returns whether the statement's locking reads and writes treat this row as absent. */
 bool txn_row_is_expired(struct txn *txn, const struct table *table, struct slice row);
+
+/* Runs a statement that counts the live rows at the transaction's snapshot, in TALLY_GROUP_COUNT
+ * groups (row/table/tally.h). Once the shards keep tallies, it scans only the expired rows.
+ * Returns the errors of a scan, or UNSUPPORTED if the caller has to count the rows itself. */
+MUST_USE enum status txn_tally(struct txn *txn, const struct table *table, struct arena *arena,
+                               struct group_tally **groups_out);
 
 /* A growing list of writes. A zeroed list is empty. */
 struct write_list {

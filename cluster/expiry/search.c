@@ -1,4 +1,4 @@
-/* search.c: finds and locks the expired rows of one shard, for the purge (X17).
+/* search.c: finds expired rows, to lock them for the purge or to omit them from a count (X17).
  *
  * The search reads the expired range of an index that begins with the expiry column, or else the
  * whole primary key. Each call makes one request, and the cursor is an index entry. A pass can
@@ -10,6 +10,7 @@
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/sql_peer.h"
 #include "cluster/scan/scan.h"
+#include "wire/tally.h"
 
 void write_list_add(struct write_list *list, const struct row_write *write, struct arena *arena) {
     list->items = array_grow(arena, list->items, list->count, &list->capacity, sizeof *list->items);
@@ -140,4 +141,43 @@ enum status txn_lock_expired(struct txn *txn, const struct expired_search *searc
     if (status == STATUS_OK) status = search_once(txn, search, cursor_io, arena, deletes);
     /* The daemon has corrected its map of the buckets, so the next call can succeed. */
     return status == STATUS_OLD_MAP ? STATUS_OK : status;
+}
+
+/* ---- counting ---- */
+
+static enum status tally_scan(struct txn *txn, const struct table *table, struct arena *arena,
+                              struct group_tally *groups_out) {
+    enum status status = expiry_await_time(txn, table);
+    if (status == STATUS_OK) status = scan_need_snapshot(txn, table);
+    if (status != STATUS_OK) return status;
+    struct expiry_filter filter = expiry_filter_of_snapshot(txn, table);
+    filter.kind = EXPIRY_EXPIRED_ROWS;
+    struct scan_spec spec = {.table = table,
+                             .position_kind = POSITION_RANGES,
+                             .flags = READ_TALLY,
+                             .counting = SCAN_COUNTS_FOR_INDEX,
+                             .expiry = &filter};
+    struct scan *scan;
+    struct scan_batch batch;
+    status = choose_range(&spec, SLICE_EMPTY, arena) ? scan_open(txn, &spec, arena, &scan)
+                                                     : STATUS_UNSUPPORTED;
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++)
+            if (!unpack_tally(batch.rows[i].bytes, groups_out)) status = STATUS_CORRUPT;
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+enum status txn_tally(struct txn *txn, const struct table *table, struct arena *arena,
+                      struct group_tally **groups_out) {
+    if (cluster_format_level(txn->cluster) < FORMAT_LEVEL_0_12 || !txn_hides_expired(txn, table) ||
+        table->partitions != NULL || table_is_replicated(table->definition) ||
+        expiry_find_index(table->definition) < 0)
+        return STATUS_UNSUPPORTED;
+    *groups_out = arena_array(arena, struct group_tally, TALLY_GROUP_COUNT);
+    txn_begin_statement(txn);
+    const enum status status = tally_scan(txn, table, arena, *groups_out);
+    txn_end_statement(txn);
+    return status;
 }

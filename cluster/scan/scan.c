@@ -58,6 +58,7 @@
 #include "cluster/txn/absent.h"
 #include "row/format/stub.h"
 #include "row/program/program.h"
+#include "wire/tally.h"
 
 /* Every shard copies the parameters. This is enough for Bloom filters and a broadcast table. */
 #define PARAMETER_BYTES_MAX (4 * MIB)
@@ -312,9 +313,9 @@ static enum read_target part_choose_backup(const struct scan_part *part,
 static struct message *part_address(struct scan_part *part, const struct txn_shard *entry) {
     struct cluster *cluster = part->scan->txn->cluster;
     struct route_shard backup;
-    const bool needs_primary = entry != NULL || scan_is_locking(part->scan) ||
-                               txn_reads_dirty(part->scan->txn) ||
-                               part->scan->spec.table->past != NULL;
+    const bool needs_primary =
+        entry != NULL || scan_is_locking(part->scan) || txn_reads_dirty(part->scan->txn) ||
+        part->scan->spec.table->past != NULL || (part->scan->spec.flags & READ_TALLY) != 0;
     part->target = needs_primary ? TARGET_PRIMARY : part_choose_backup(part, &backup);
     if (part->target != TARGET_PRIMARY)
         return rpc_to_backup(cluster, &part->rpc, MESSAGE_READ, &backup);

@@ -19,6 +19,7 @@
 #include "storage/lsm/estimate.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_spill.h"
+#include "storage/rows/fragment_tally.h"
 #include "storage/rows/intent.h"
 
 /* ---- the fragments of a shard ---- */
@@ -242,6 +243,7 @@ enum status fragment_set_schema(struct fragment *fragment, const struct fragment
     fragment->life = FRAGMENT_IN_USE;
     fragment_set_priority(fragment, fragment->own_priority);
     fragment_persist_schema(fragment);
+    fragment_tally_forget(fragment);
     return STATUS_OK;
 }
 
@@ -304,6 +306,7 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     fragment->state = FRAGMENT_DROPPING;
     fragment_set_priority(fragment, CACHE_NORMAL);
     fragment->count_scan = NULL;
+    fragment_tally_forget(fragment);
     for (uint32_t i = 0; i < fragment->index_count; i++)
         index_drop_space(fragment, &fragment->indexes[i]);
     while (budget > 0) {

@@ -26,6 +26,7 @@
 #include "storage/lsm/estimate.h"
 #include "storage/lsm/manifest.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_tally.h"
 #include "storage/rows/memory_compact.h"
 
 /* ---- key spaces ---- */
@@ -177,6 +178,7 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
         {change->timestamp, change->position, change->after, change->after.size == 0}};
     lsm_append(fragment->owner->tree, &entry);
     row_count_change(change, &fragment->indexes[0], &fragment->stored_count);
+    if (fragment->tally != NULL) fragment_tally_note(fragment, change);
     if (reindex_has_passed(fragment, change->key)) fragment_persist_anew(fragment, change);
     if (change->has_same_keys) return;
     if (PLANTED(SPLIT_CHANGE)) lsm_manifest_release(lsm_manifest_capture(fragment->owner->tree));

@@ -163,6 +163,7 @@ struct fragment {
     uint64_t garbage_count;                 /* garbage queue entries that refer to this slot */
     uint64_t pending_count;                 /* write set entries and table_intents for this slot */
     struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
+    struct fragment_tally *tally;           /* NULL until a read has asked for the tallies */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
     uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING or _BULK */
     uint64_t bulk_number;        /* the last applied record of a bulk load, or 0 */

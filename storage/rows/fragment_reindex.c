@@ -5,6 +5,7 @@
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/rows/fragment_repair.h"
+#include "storage/rows/fragment_tally.h"
 #include "storage/rows/merge_cursor.h"
 
 enum index_health fragment_index_health(const struct fragment *fragment) {
@@ -16,6 +17,7 @@ void fragment_want_reindex(struct fragment *fragment, enum index_health health) 
     fragments_tell_watchers(owner, fragment->table_id);
     fragment->index_health = MAX(fragment->index_health, (uint8_t)health);
     owner->may_need_reindex = true;
+    fragment_tally_forget(fragment);
     if (owner->reindex != NULL && owner->reindex->table_id == fragment->table_id)
         owner->reindex->is_spoiled = true;
 }

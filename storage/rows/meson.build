@@ -19,6 +19,7 @@ sources = files(
     'fragment_sample.c',
     'fragment_scan.c',
     'fragment_spill.c',
+    'fragment_tally.c',
     'ghost_list.c',
     'hash_index.c',
     'intent.c',

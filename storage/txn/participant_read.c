@@ -30,6 +30,7 @@
 #include "row/format/key_row.h"
 #include "storage/lsm/lsm.h"
 #include "storage/rows/fragment_reindex.h"
+#include "storage/rows/fragment_tally.h"
 #include "storage/state/rows.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/long_read.h"
@@ -658,11 +659,14 @@ static enum status point_check(const struct shard *shard, const struct shard_tab
     return is_kept ? STATUS_OK : STATUS_SNAPSHOT_ENDED;
 }
 
-/* Returns a transaction whose rows the point may include, and which the tree does not have yet. */
-static const struct shard_txn *txn_unfinished_at(const struct shard *shard, uint64_t point) {
+/* Returns a transaction whose rows the point may include, and which the tree does not have yet.
+ * Unless `table` is NULL, the transaction has written to it. */
+static const struct shard_txn *txn_unfinished_at(const struct shard *shard, uint64_t point,
+                                                 const struct shard_table *table) {
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn->machine.state < TXN_COMMITTING || txn->slot == WRITER_NONE) continue;
+        if (table != NULL && !txn_has_table(txn, table->table_id)) continue;
         const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
         if (writer->state != WRITER_ABORTED && writer->timestamp <= point) return txn;
     }
@@ -689,7 +693,8 @@ static enum status past_admit(struct run *run, const struct shard_table *table,
         past->generation = 0;
     }
     if (point <= past->flushed || PLANTED(READ_UNFLUSHED_PAST)) return STATUS_OK;
-    const struct shard_txn *txn = past->generation != 0 ? NULL : txn_unfinished_at(shard, point);
+    const struct shard_txn *txn =
+        past->generation != 0 ? NULL : txn_unfinished_at(shard, point, NULL);
     if (txn != NULL && txn->machine.state != TXN_STAMPING) {
         *wait_out = (struct run_end){RUN_WAIT_OUTCOME, txn->slot};
         return STATUS_END;
@@ -700,6 +705,57 @@ static enum status past_admit(struct run *run, const struct shard_table *table,
     }
     *wait_out = run_throttled(run);
     return STATUS_END;
+}
+
+/* ---- tallies (wire/tally.h) ---- */
+
+static enum scan_stop read_accept_expired(struct position_scan *scan, struct slice key,
+                                          struct slice row) {
+    struct read_answer *answer = scan->context;
+    struct group_tally tally = {0};
+    fragment_tally_row(scan->table->fragment, row, -1, &tally);
+    pack_tally(&answer->rows, key.data[0], tally);
+    answer->row_count++;
+    return SCAN_STOP_NONE;
+}
+
+/* Runs a READ_TALLY. Until the fragment has counted its rows, each request continues that pass, and
+ * gets a reply without rows or a cursor. */
+static struct run_end read_tally(struct position_scan *scan, struct long_read *long_read) {
+    struct run *run = scan->run;
+    struct fragment *fragment = scan->table->fragment;
+    const struct read *read = &run->message->read;
+    if ((scan->table->layout->definition->options & TABLE_EXPIRES) == 0 || read->snapshot == 0 ||
+        read->is_past || read->is_dirty || scan->program != NULL || read->flags != READ_TALLY)
+        return read_failed(run, STATUS_INVALID, 0);
+    scan->accept = read_accept_expired;
+    if (read->resume.size > 0 || long_read_has_progress(long_read))
+        return read_scan(scan, long_read);
+    if (run->scope != NULL || fragment_index_health(fragment) != INDEXES_SOUND)
+        return read_failed(run, STATUS_UNSUPPORTED, 0);
+    uint32_t *left = &run->shard->participants->work_left;
+    const uint32_t budget = *left = MAX(*left, 1u);
+    scan->status = fragment_tally_build(fragment, left);
+    if (scan->status != STATUS_END) {
+        if (*left == budget) return read_wait_or_fail(run, scan);
+        participant_answer_rows(run,
+                                &(struct rows){.more = ROWS_MORE_FULL, .examined = budget - *left});
+        return run_done();
+    }
+    const struct shard_txn *txn = txn_unfinished_at(run->shard, read->snapshot, scan->table);
+    if (txn != NULL && txn->machine.state == TXN_STAMPING) return run_throttled(run);
+    if (txn != NULL) return (struct run_end){RUN_WAIT_OUTCOME, txn->slot};
+    struct group_tally groups[TALLY_GROUP_COUNT];
+    if (!fragment_tally_at(fragment, &scan->view, groups))
+        return read_failed(run, STATUS_UNSUPPORTED, 0);
+    struct read_answer *answer = scan->context;
+    for (uint32_t group = 0; group < TALLY_GROUP_COUNT; group++) {
+        if (groups[group].row_count == 0) continue;
+        pack_tally(&answer->rows, (uint8_t)group, groups[group]);
+        answer->row_count++;
+    }
+    scan->status = STATUS_OK;
+    return read_scan(scan, long_read);
 }
 
 static struct run_end read_step(struct run *run) {
@@ -737,6 +793,8 @@ static struct run_end read_step(struct run *run) {
     if (status != STATUS_OK) return read_failed(run, status, 0);
     if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
         return end;
+    if (read->lock_mode == LOCK_NONE && (read->flags & READ_TALLY) != 0)
+        return read_tally(&scan, long_read);
     if (read->flags & READ_PART) {
         scan.status = parts_view(run, scan.table, read->positions, &scan.view);
         if (scan.status != STATUS_OK) return read_wait_or_fail(run, &scan);
