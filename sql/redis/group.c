@@ -96,15 +96,26 @@ static bool only_overwrites(const struct redis_group *group) {
     return true;
 }
 
+/* Returns whether a call reads with several statements that must agree. Only a split hash has a
+ * cursor other than 0. */
+static bool needs_one_snapshot(const struct redis_group *group, const struct redis_call *call) {
+    redis_handler *const run = call->definition->run;
+    if (run == redis_hscan) return !slice_equal(call->words[2], SLICE_LITERAL("0"));
+    if (run == redis_scan || run == redis_randomkey) return group->is_exec;
+    return call->definition->access == REDIS_SCANS;
+}
+
 /* Decides how the group uses its transaction. */
 static void choose_mode(struct redis_group *group) {
     bool scans = false;
+    group->needs_values = group->is_exec; /* WATCH compares them. */
     for (uint32_t i = 0; i < group->call_count; i++) {
         const enum redis_access access = group->calls[i].definition->access;
         /* Outside MULTI, a flush commits piece by piece, so that it works at any size. */
         group->locks |= access == REDIS_WRITES || (access == REDIS_FLUSHES && group->is_exec);
         group->may_write |= access == REDIS_WRITES || access == REDIS_FLUSHES;
-        scans |= access == REDIS_SCANS;
+        scans |= needs_one_snapshot(group, &group->calls[i]);
+        group->needs_values |= (group->calls[i].definition->flags & REDIS_NO_VALUE) == 0;
         group->has_scripts |= (group->calls[i].definition->flags & REDIS_RUNS_SCRIPT) != 0;
     }
     group->keeps_transaction = group->locks || scans || group->needs_snapshot || group->has_scripts;

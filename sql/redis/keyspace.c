@@ -5,20 +5,27 @@
  */
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
 #include "cluster/table.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/routine.h"
+#include "sql/query/transaction.h"
 #include "sql/redis/private.h"
 
-enum { IS_HASH, VALUE, EXPIRES_AT, VERSION, COLUMN_COUNT };
+enum { IS_HASH, EXPIRES_AT, VERSION, VALUE, COLUMN_COUNT };
 enum { STORED_STRING, STORED_PACKED, STORED_SPLIT }; /* The values of is_hash. */
-static const struct slice columns[] = {REDIS_NAME("is_hash"), REDIS_NAME("value"),
-                                       REDIS_NAME("expires_at"), REDIS_NAME("version")};
+static const struct slice columns[] = {REDIS_NAME("is_hash"), REDIS_NAME("expires_at"),
+                                       REDIS_NAME("version"), REDIS_NAME("value")};
 static const struct key_target target = {.database = REDIS_NAME(REDIS_DATABASE),
                                          .table = REDIS_NAME(REDIS_KEYSPACE_TABLE),
                                          .columns = columns,
                                          .column_count = COLUMN_COUNT,
-                                         .key_count = 2};
+                                         .key_count = 2},
+                               target_without_value = {.database = REDIS_NAME(REDIS_DATABASE),
+                                                       .table = REDIS_NAME(REDIS_KEYSPACE_TABLE),
+                                                       .columns = columns,
+                                                       .column_count = VALUE,
+                                                       .key_count = 2};
 
 /* ---- rows ---- */
 
@@ -31,7 +38,8 @@ static const struct value *key_of(struct redis_group *group, const struct redis_
 
 struct key_operation redis_keyspace_read(struct redis_group *group,
                                          const struct redis_entry *entry) {
-    return (struct key_operation){.target = &target, .key = key_of(group, entry)};
+    return (struct key_operation){.target = group->needs_values ? &target : &target_without_value,
+                                  .key = key_of(group, entry)};
 }
 
 void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
@@ -41,7 +49,8 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     entry->is_stored = read->row_count > 0;
     if (!entry->is_stored) return;
     const bool expires = !value_is_null(&row[EXPIRES_AT]);
-    if (row[IS_HASH].kind != VALUE_INT || row[VALUE].kind != VALUE_STRING ||
+    if (row[IS_HASH].kind != VALUE_INT ||
+        (group->needs_values && row[VALUE].kind != VALUE_STRING) ||
         (expires && row[EXPIRES_AT].kind != VALUE_DATETIME)) {
         entry->error = redis_table_altered(group, REDIS_KEYSPACE);
         return;
@@ -49,8 +58,9 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     const int64_t expires_ms = expires ? temporal_to_epoch_us(row[EXPIRES_AT].i) / 1000 : 0;
     if (expires && expires_ms <= group->now_ms) return;
     entry->type = row[IS_HASH].i != STORED_STRING ? REDIS_HASH_TYPE : REDIS_STRING_TYPE;
-    entry->value = value_slice(&row[VALUE]);
     entry->expires_ms = expires_ms;
+    if (!group->needs_values) return;
+    entry->value = value_slice(&row[VALUE]);
     entry->version = row[VERSION].kind == VALUE_INT ? row[VERSION].u : 0;
     if (row[IS_HASH].i == STORED_SPLIT) redis_split_take(group, entry);
 }
@@ -122,12 +132,43 @@ uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name) {
     return cluster_shard_of_key(cluster, table, buffer_slice(&key));
 }
 
+/* ---- counts ---- */
+
+/* Returns whether the groups of the table's tallies are databases, and their times the keys'. */
+static bool has_tallies(const struct table_definition *table) {
+    const struct index_part *first = &table_primary(table)->parts[0];
+    const struct column_type *type = &table->columns[first->column].type;
+    return first->column == table_find_column(table, SLICE_LITERAL("db")) && first->flags == 0 &&
+           type->kind == COLUMN_TINYINT && (type->flags & COLUMN_UNSIGNED) != 0 &&
+           table->expiry_column == table_find_column(table, columns[EXPIRES_AT]);
+}
+
+const struct group_tally *redis_keyspace_tally(struct redis_group *group,
+                                               struct key_statement statement,
+                                               const struct value *values) {
+    /* The statement reads no row, but it checks the privileges and waits for table locks. */
+    if (redis_query(group, statement, values, group->arena) == NULL || group->lacks_keyspace)
+        return NULL;
+    struct session *session = group->session;
+    struct arena *scratch = &group->client->scratch;
+    struct group_tally *tallies = NULL;
+    arena_reset(scratch);
+    session->schema = schema_hold(session_cluster(session));
+    const struct table *table = schema_table(session->schema, target.database, target.table);
+    const bool is_known =
+        table != NULL && has_tallies(table->definition) &&
+        txn_tally(session->transaction->txn, table, scratch, &tallies) == STATUS_OK;
+    schema_release(session_cluster(session), session->schema);
+    session->schema = NULL;
+    return is_known ? tallies : NULL; /* After a failure, the caller's scan reports the cause. */
+}
+
 /* ---- a missing table ---- */
 
 bool redis_keyspace_is_missing(const struct key_operation *operation) {
     const uint16_t number = operation->error->number;
     return (number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR) &&
-           (operation->kind == KEY_STATEMENT || operation->target == &target);
+           (operation->kind == KEY_STATEMENT || operation->target->columns == columns);
 }
 
 bool redis_keyspace_look_again(struct redis_group *group) {

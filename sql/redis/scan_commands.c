@@ -4,14 +4,24 @@
  *       needs no state, so any connection to any SQL daemon can continue a scan. A reply has all
  *       keys of a position or none, so a key that exists during the whole scan is returned exactly
  *       once.
+ *   (SCAN-COMMANDS-2) Under a bare LIMIT, every shard would send a whole page. Positions are
+ *       uniform, so a read ends at the position that is likely to fill the page, judged by the
+ *       connection's earlier pages. If that falls short, it is repeated without an end.
  */
+#include "row/format/key.h"
+#include "row/table/tally.h"
 #include "sql/redis/private.h"
 
 #define SCAN_KEYS_DEFAULT 10
 #define PAGE_KEYS_MAX     10000
 #define RANDOM_CHOICES    16
+#define POSITION_END      BIT(32)
 
-#define SELECT_KEYS "SELECT name, is_hash, position FROM " REDIS_KEYSPACE " WHERE db = ? "
+#define SELECT_KEYS(column)                                                                        \
+    REDIS_STATEMENT("SELECT name, is_hash, position FROM " REDIS_KEYSPACE                          \
+                    " WHERE db = ? AND " column " >= ? AND " column " < ? ORDER BY " column        \
+                    " LIMIT ?",                                                                    \
+                    4)
 
 enum { NAME, IS_HASH, POSITION, WIDTH };
 
@@ -26,11 +36,11 @@ struct filter {
     int64_t count;
 };
 
-/* The statement takes the database, `from`, and perhaps the limit. A failure gives no rows. */
+/* Reads the keys from `from` to before `end`. A failure gives no rows. */
 static struct page read_page(struct redis_group *group, struct key_statement statement,
-                             struct value from, uint64_t limit) {
+                             struct value from, struct value end, uint64_t limit) {
     struct arena *scratch = &group->client->scratch;
-    const struct value values[] = {value_of_uint(group->client->database), from,
+    const struct value values[] = {value_of_uint(group->client->database), from, end,
                                    value_of_uint(limit)};
     if (group->error != NULL) return (struct page){0}; /* The error may be in `scratch`. */
     arena_reset(scratch);
@@ -47,11 +57,28 @@ static struct page read_page(struct redis_group *group, struct key_statement sta
     return (struct page){read->rows, read->row_count};
 }
 
-static struct page read_from_position(struct redis_group *group, uint64_t position,
-                                      uint64_t limit) {
-    return read_page(group,
-                     REDIS_STATEMENT(SELECT_KEYS "AND position >= ? ORDER BY position LIMIT ?", 3),
-                     value_of_uint(position), limit);
+static struct page read_positions(struct redis_group *group, uint64_t from, uint64_t end,
+                                  uint64_t limit) {
+    return read_page(group, SELECT_KEYS("position"), value_of_uint(from), value_of_uint(end),
+                     limit);
+}
+
+static struct page read_from_position(struct redis_group *group, uint64_t from, uint64_t limit) {
+    uint64_t *spacing = &group->client->key_spacing; /* SCAN-COMMANDS-2 */
+    if (from >= POSITION_END) from = POSITION_END;
+    const uint64_t end = *spacing == 0
+                             ? POSITION_END
+                             : MIN(from + *spacing * (limit + limit / 6 + 12), POSITION_END);
+    struct page page = read_positions(group, from, end, limit);
+    if (page.count < limit && end < POSITION_END) {
+        *spacing = 0;
+        page = read_positions(group, from, POSITION_END, limit);
+    }
+    if (page.count < limit) return page;
+    const uint64_t found = (page.rows[(limit - 1) * WIDTH + POSITION].u - from) / limit + 1;
+    const bool is_stale = found > 4 * *spacing || 4 * found < *spacing;
+    *spacing = is_stale ? found : (3 * *spacing + found) / 4;
+    return page;
 }
 
 static bool name_passes(struct redis_group *group, const struct filter *filter, struct slice name) {
@@ -122,9 +149,10 @@ void redis_scan(struct redis_group *group, const struct redis_call *call) {
         next = page.rows[count * WIDTH + POSITION].u;
         while (page.count > 0 && page.rows[(page.count - 1) * WIDTH + POSITION].u == next)
             page.count--;
-        if (page.count == 0)
-            page = read_page(group, REDIS_STATEMENT(SELECT_KEYS "AND position = ?", 2),
-                             value_of_uint(next++), 0);
+        if (page.count == 0) {
+            page = read_positions(group, next, next + 1, INT64_MAX);
+            next++;
+        }
     }
     reply_names(group, page, &filter, reply_cursor(group, next));
 }
@@ -169,15 +197,17 @@ void redis_keys(struct redis_group *group, const struct redis_call *call) {
     const struct filter filter = {.pattern = &call->words[1]};
     const struct slice prefix = literal_prefix(call->words[1]);
     const uint32_t array = redis_reply_count(group, REDIS_ARRAY, 0);
-    struct slice from = prefix;
-    for (uint64_t limit = 100;; limit = MIN(4 * limit, (uint64_t)PAGE_KEYS_MAX)) {
-        struct page page =
-            read_page(group, REDIS_STATEMENT(SELECT_KEYS "AND name >= ? ORDER BY name LIMIT ?", 3),
-                      value_of_binary(from), limit + 1);
+    struct slice from = prefix, end = key_successor(prefix, group->arena);
+    if (end.size == 0) {
+        end.size = REDIS_KEY_BYTES_MAX + 1;
+        end.data = memset(arena_alloc(group->arena, end.size), 0xff, end.size);
+    }
+    for (uint64_t limit = 1000;; limit = MIN(4 * limit, (uint64_t)PAGE_KEYS_MAX)) {
+        struct page page = read_page(group, SELECT_KEYS("name"), value_of_binary(from),
+                                     value_of_binary(end), limit + 1);
         reply_names(group, (struct page){page.rows, MIN(page.count, limit)}, &filter, array);
         if (page.count <= limit) return;
         from = arena_copy(group->arena, value_slice(&page.rows[limit * WIDTH + NAME]));
-        if (!slice_has_prefix(from, prefix)) return;
     }
 }
 
@@ -186,7 +216,8 @@ void redis_keys(struct redis_group *group, const struct redis_call *call) {
 void redis_randomkey(struct redis_group *group, const struct redis_call *call) {
     struct random *random = &group->session->random;
     (void)call;
-    struct page page = read_from_position(group, random_below(random, BIT(32)), RANDOM_CHOICES);
+    struct page page =
+        read_from_position(group, random_below(random, POSITION_END), RANDOM_CHOICES);
     if (page.count == 0) page = read_from_position(group, 0, RANDOM_CHOICES);
     if (page.count == 0) {
         redis_reply_null(group);
@@ -197,11 +228,17 @@ void redis_randomkey(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_dbsize(struct redis_group *group, const struct redis_call *call) {
-    const struct value database = value_of_uint(group->client->database);
+    const struct key_statement statement =
+        REDIS_STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ? LIMIT ?", 2);
+    struct value values[] = {value_of_uint(group->client->database), value_of_uint(0)};
     (void)call;
-    const struct key_operation *read = redis_query(
-        group, REDIS_STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ?", 1),
-        &database, group->arena);
+    const struct group_tally *tallies = redis_keyspace_tally(group, statement, values);
+    if (tallies != NULL) {
+        redis_reply_integer(group, (int64_t)tallies[group->client->database].row_count);
+        return;
+    }
+    values[1] = value_of_uint(1);
+    const struct key_operation *read = redis_query(group, statement, values, group->arena);
     if (read != NULL) redis_reply_integer(group, read->row_count > 0 ? read->rows[0].i : 0);
 }
 

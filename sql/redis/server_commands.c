@@ -3,6 +3,7 @@
 
 #include "base/version.h"
 #include "cluster/database_quota.h"
+#include "row/table/tally.h"
 #include "sql/catalog/persisted.h"
 #include "sql/redis/private.h"
 
@@ -43,14 +44,16 @@ struct counter_field {
 /* Clients that share a port reach any daemon, so one daemon's counters would seem to jump. */
 static void print_counters(struct redis_group *group, const struct counter_field *fields,
                            size_t count, struct buffer *text) {
-    const struct key_operation *read = redis_run_statement(
-        group,
-        REDIS_STATEMENT(
-            "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.global_status "
-            "WHERE VARIABLE_NAME LIKE 'Tessera_redis%' OR VARIABLE_NAME IN "
-            "('Threads_connected', 'Connections', 'Bytes_received', 'Bytes_sent')",
-            0),
-        NULL, group->arena);
+    if (group->counters == NULL)
+        group->counters = redis_run_statement(
+            group,
+            REDIS_STATEMENT(
+                "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.global_status "
+                "WHERE VARIABLE_NAME LIKE 'Tessera_redis%' OR VARIABLE_NAME IN "
+                "('Threads_connected', 'Connections', 'Bytes_received', 'Bytes_sent')",
+                0),
+            NULL, group->arena);
+    const struct key_operation *read = group->counters;
     for (size_t i = 0; read != NULL && i < count; i++)
         for (uint64_t row = 0; row < read->row_count; row++)
             if (slice_is_word(value_slice(&read->rows[2 * row]), fields[i].variable))
@@ -110,14 +113,33 @@ static void print_cluster(struct redis_group *group, struct buffer *text) {
     buffer_append(text, SLICE_LITERAL("cluster_enabled:0\r\n"));
 }
 
+static void print_tally(const struct redis_group *group, uint32_t database,
+                        struct group_tally tally, struct buffer *text) {
+    if (tally.row_count == 0) return;
+    const uint64_t now_s = (uint64_t)redis_time_ms(group->session->server) / 1000;
+    const double left_s = (double)(int64_t)(tally.expiry_sum_s - tally.expiring_count * now_s);
+    buffer_printf(text, "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64 "\r\n",
+                  database, tally.row_count, tally.expiring_count,
+                  left_s <= 0 ? 0 : (uint64_t)(left_s * 1000 / (double)tally.expiring_count));
+}
+
 static void print_keyspace(struct redis_group *group, struct buffer *text) {
     const struct key_statement statement = {
         .text = SLICE_LITERAL(
             "SELECT CONCAT('db', db, ':keys=', COUNT(*), ',expires=', "
             "COUNT(expires_at), ',avg_ttl=', GREATEST(IFNULL(AVG(TIMESTAMPDIFF(SECOND, "
             "UTC_TIMESTAMP(), expires_at)) * 1000 DIV 1, 0), 0)) FROM " REDIS_KEYSPACE
-            " GROUP BY db ORDER BY db")};
-    const struct key_operation *read = redis_query(group, statement, NULL, group->arena);
+            " GROUP BY db ORDER BY db LIMIT ?"),
+        .value_count = 1};
+    struct value limit = value_of_uint(0);
+    const struct group_tally *tallies = redis_keyspace_tally(group, statement, &limit);
+    if (tallies != NULL) {
+        for (uint32_t db = 0; db < TALLY_GROUP_COUNT; db++)
+            print_tally(group, db, tallies[db], text);
+        return;
+    }
+    limit = value_of_uint(INT64_MAX);
+    const struct key_operation *read = redis_query(group, statement, &limit, group->arena);
     for (uint64_t i = 0; read != NULL && i < read->row_count; i++) {
         buffer_append(
             text, value_text_typed(&read->rows[i], &read->columns->items[0].type, group->arena));
@@ -137,7 +159,7 @@ static const struct section {
     {"Stats", print_stats, true},
     {"Replication", print_replication, true},
     {"Cluster", print_cluster, true},
-    /* Counting the keys takes a scan, and some libraries send INFO whenever they connect. */
+    /* The first count after a restart scans, and some libraries send INFO whenever they connect. */
     {"Keyspace", print_keyspace, false},
 };
 
@@ -154,6 +176,7 @@ static bool is_wanted(const struct section *section, const struct redis_call *ca
 
 void redis_info(struct redis_group *group, const struct redis_call *call) {
     struct buffer text = buffer_of(group->arena);
+    group->counters = NULL;
     for (size_t i = 0; i < ARRAY_COUNT(sections); i++) {
         if (!is_wanted(&sections[i], call)) continue;
         buffer_printf(&text, "%s# %s\r\n", text.size > 0 ? "\r\n" : "", sections[i].name);

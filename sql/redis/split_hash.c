@@ -169,7 +169,10 @@ static void add_owner_fetch(struct redis_group *group, const struct redis_call *
                             struct fetches *fetches) { /* SPLIT-HASH-5 */
     if (!needs_fields(call->definition) || !redis_is_split(call->keys[0])) return;
     const struct fetch fetch = {.hash = call->keys[0]->hash};
-    if (!fetch.hash->split->is_unchecked || !has_header_transaction(group)) return;
+    /* HLEN reads no field, so it needs the transaction only to confirm a mismatch. */
+    if (!fetch.hash->split->is_unchecked ||
+        (call->definition->run != redis_hlen && !has_header_transaction(group)))
+        return;
     fetch.hash->split->is_unchecked = false;
     buffer_append(&fetches->places, slice_of(&fetch, sizeof fetch));
     *redis_add_operation(group, &fetches->reads) =
@@ -185,6 +188,7 @@ static void take_owner(struct redis_group *group, const struct redis_split *spli
         row[OWNER_NAME].kind == VALUE_STRING &&
         slice_equal(value_slice(&row[OWNER_NAME]), split->stored_owner->name))
         return;
+    if (!has_header_transaction(group)) return;
     group->error = redis_own_error(
         group, "ERR this large hash may lack fields, because " REDIS_HASHES " has no row for it; "
                "wait if a load is running, and otherwise delete the key, or TRUNCATE the three "

@@ -35,6 +35,7 @@ live_tests = {
     'clients/migration': ['extended'],
     'clients/mysql_tools': ['extended'],
     'clients/redis': [],
+    'clients/redis_cost': [],
     'clients/redis_differential': ['extended'],
     'clients/redis_eviction': [],
     'clients/redis_group_commit': [],

@@ -164,6 +164,17 @@ static void check_fields(struct redis_exchange *exchange, const struct redis_ite
                           items[1].number);
 }
 
+/* Checks the reply of EXEC to some command, DBSIZE and KEYS. */
+static void check_size(struct redis_exchange *exchange, const struct redis_item *items,
+                       size_t count) {
+    if (count < 4 || items[2].kind != REDIS_INTEGER || items[3].kind != REDIS_ARRAY) return;
+    history_of(exchange)->comparisons++;
+    if (items[2].number != items[3].number) /* REDIS-WORKLOAD-6 */
+        history_violation(history_of(exchange), FOUND_LOST,
+                          "DBSIZE counts %" PRId64 " of %" PRId64 " keys", items[2].number,
+                          items[3].number);
+}
+
 static void hash_turn(struct sql_client *client) {
     struct redis_exchange exchange = {.client = client};
     struct arena *arena = &client->arena;
@@ -185,6 +196,13 @@ static void hash_turn(struct sql_client *client) {
         redis_exchange_add(
             &exchange,
             arena_printf(arena, choice % 2 == 0 ? "HSET h%u f%u 1" : "HDEL h%u f%u", key, field));
+    } else if (choice >= 37) {
+        redis_exchange_add(&exchange, "MULTI");
+        redis_exchange_add(&exchange, field > 0 ? "PING" : key == 0 ? "SET z 1 PX 20" : "DEL z");
+        redis_exchange_add(&exchange, "DBSIZE");
+        redis_exchange_add(&exchange, "KEYS *");
+        redis_exchange_add(&exchange, "EXEC");
+        exchange.check = check_size;
     } else {
         redis_exchange_add(&exchange, "MULTI");
         redis_exchange_add(&exchange, arena_printf(arena, "HLEN h%u", key));

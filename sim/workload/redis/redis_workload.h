@@ -11,6 +11,7 @@
  *   (REDIS-WORKLOAD-4) A GET sees every INCR that was acknowledged before it.
  *   (REDIS-WORKLOAD-5) A split hash has as many fields as its header says, while other clients
  *       change, rename, copy and overwrite it, and the sweeper deletes the fields of former ones.
+ *   (REDIS-WORKLOAD-6) The shards' tallies, which DBSIZE adds up, agree with a scan by KEYS.
  */
 #ifndef SIM_WORKLOAD_REDIS_REDIS_WORKLOAD_H
 #define SIM_WORKLOAD_REDIS_REDIS_WORKLOAD_H
