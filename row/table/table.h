@@ -110,8 +110,8 @@ enum index_kind {
      * with an empty list also has one entry. The first index part is the list's column, and the
      * other parts are the columns from which the keys are derived. */
     INDEX_INVERTED = 3,
-    /* A SPATIAL key is only recorded in the definition, and no index entries are stored for it. So
-     * it is in a table's spatial_keys and not in its indexes. */
+    /* A SPATIAL key without entries, which is in a table's spatial_keys and not in its indexes. One
+     * with entries is an INDEX_ORDERED on a hidden column (spatial_key.h). */
     INDEX_SPATIAL = 4,
 };
 /* The states that an index passes during an online schema change: delete-only, write-only,
@@ -418,8 +418,8 @@ struct table_definition {
     uint8_t names_shard_key;
     const struct column_definition *columns;
     const struct index_definition *indexes; /* indexes[0] is the primary key */
-    /* The SPATIAL keys, which only DDL, SHOW and index hints use. The id of a SPATIAL key is the
-     * count of ordinary indexes that were declared before it, which preserves the declared order.
+    /* The SPATIAL keys without entries, which only DDL, SHOW and index hints use. The id of such a
+     * key is the count of the indexes that were declared before it, which preserves their order.
      */
     const struct index_definition *spatial_keys;
     uint16_t spatial_key_count;

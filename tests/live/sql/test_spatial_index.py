@@ -121,14 +121,15 @@ def create_grid(sql, shape="POINT(x, y)", column="POINT", srid=0, key=", SPATIAL
 
 
 @pytest.mark.parametrize("srid", PLACES)
-@pytest.mark.parametrize("column, shape", [("POINT", "POINT(x, y)"), ("POLYGON", "ST_MakeEnvelope(POINT(x - 0.2, y - 0.2), POINT(x + 0.2, y + 0.2))")])
+@pytest.mark.parametrize("column, shape", [("POINT", "POINT(x, y)"),
+                                           ("POLYGON", "ST_MakeEnvelope(POINT(x - 0.2, y - 0.2), POINT(x + 0.2, y + 0.2))")])
 def test_a_search_reads_only_rows_nearby(sql, srid, column, shape):
     create_grid(sql, shape, column, srid)
     area = f"ST_SRID({BOX}, {srid})"
     sql(f"SET @area = {area}", "PREPARE search FROM 'SELECT id FROM t WHERE ST_Within(g, ?)'",
         "CREATE TABLE zone (area GEOMETRY)", "INSERT INTO zone VALUES (@area), (NULL)")
-    for statement in (f"SELECT id FROM t WHERE MBRContains({area}, g)", "SELECT id FROM t WHERE ST_Intersects(g, @area)", "EXECUTE search USING @area",
-                      "SELECT id FROM t WHERE MBRWithin(g, (SELECT area FROM zone WHERE area IS NOT NULL))",
+    for statement in (f"SELECT id FROM t WHERE MBRContains({area}, g)", "SELECT id FROM t WHERE ST_Intersects(g, @area)",
+                      "EXECUTE search USING @area", "SELECT id FROM t WHERE MBRWithin(g, (SELECT area FROM zone WHERE area IS NOT NULL))",
                       "SELECT id FROM zone JOIN t ON ST_Contains(area, g)", "UPDATE t SET n = n + 1 WHERE MBRCovers(@area, g)",
                       "DELETE FROM t WHERE MBRIntersects(g, @area)"):
         sql("BEGIN")
@@ -169,7 +170,8 @@ def test_a_constant_is_computed_once_unless_it_warns_or_changes(sql):
 def test_the_key_follows_its_column_and_looks_as_declared(sql):
     def check(table, column):
         assert f"SPATIAL KEY `g` (`{column}`)" in sql(f"SHOW CREATE TABLE {table}")[0][1]
-        assert [(row[4], row[7], row[9], row[10], row[14]) for row in sql(f"SHOW INDEX FROM {table}") if row[2] == "g"] == [(column, 32, "", "SPATIAL", None)]
+        parts = [(row[4], row[7], row[9], row[10], row[14]) for row in sql(f"SHOW INDEX FROM {table}") if row[2] == "g"]
+        assert parts == [(column, 32, "", "SPATIAL", None)]
         search = f"SELECT id FROM {table} WHERE MBRContains({BOX}, {column})"
         assert sql(f"EXPLAIN {search}")[0][4:8] == ("range", "g", "g", "34")
         assert len(sql(search)) == 9 and sql(f"CHECK TABLE {table} FOR UPGRADE")[0][3] == "OK"
