@@ -26,6 +26,7 @@ row_sources = files(
     'program/broadcast_table.c',
     'program/builder.c',
     'program/collect.c',
+    'program/json.c',
     'program/ordered_groups.c',
     'program/program.c',
     'program/pushed_join.c',

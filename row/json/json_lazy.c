@@ -4,7 +4,8 @@
 #include "base/text.h"
 #include "base/yielding_copy.h"
 
-#define SEPARATOR_BYTES 2 /* ", " and ": " */
+#define SEPARATOR_BYTES        2 /* ", " and ": " */
+#define BOOKMARK_GAP_BYTES_MIN 256
 
 static struct json lazy_of(const struct json_source *source, size_t from, size_t to,
                            uint32_t depth) {
@@ -105,14 +106,34 @@ uint32_t json_count(const struct json *list) {
 
 /* ---- paths ---- */
 
+/* Returns an iterator that starts at the last bookmark whose key is not after `name`. */
+static struct json_items members_near(const struct json *object, struct slice name) {
+    const struct json_bookmarks *marks = object->lazy.source->bookmarks;
+    struct json_items items = json_items_of(object);
+    for (uint32_t i = 0; marks != NULL && i < marks->count; i++) {
+        const struct json_bookmark *mark = &marks->items[i];
+        const size_t at = object->lazy.from + mark->at;
+        if (mark->object == items.scan.text.data + object->lazy.from && at > items.at &&
+            json_key_compare(mark->key, name) <= 0)
+            items.at = items.scan.next_at = at;
+    }
+    return items;
+}
+
 /* These two return the offset of an item's value, or 0 if there is no such item. */
 static size_t find_member(const struct json *object, struct slice name) {
-    for (struct json_items items = json_items_of(object); has_item(&items); skip_item(&items)) {
+    struct json_bookmarks *marks = object->lazy.source->bookmarks;
+    struct json_items items = members_near(object, name);
+    for (const size_t start = items.at; has_item(&items); skip_item(&items)) {
         struct slice key;
         const size_t at = read_key(&items, &key);
-        if (key.size < name.size) continue;
-        const int order = json_key_compare(key, name);
-        if (order >= 0) return order == 0 ? at : 0; /* The keys are sorted. */
+        const int order = key.size < name.size ? -1 : json_key_compare(key, name);
+        if (order < 0) continue;
+        if (marks != NULL && marks->count < JSON_BOOKMARKS_MAX &&
+            items.at - start >= BOOKMARK_GAP_BYTES_MIN)
+            marks->items[marks->count++] = (struct json_bookmark){
+                items.scan.text.data + object->lazy.from, key, items.at - object->lazy.from};
+        return order == 0 ? at : 0; /* The keys are sorted. */
     }
     return 0;
 }

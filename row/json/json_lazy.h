@@ -15,12 +15,25 @@
 #include "row/json/json_path.h"
 #include "row/json/json_scan.h"
 
+/* The members that earlier paths have reached in a document. A later search in the same object
+ * starts at the nearest one before its key, so the paths of a row share most of one pass. */
+#define JSON_BOOKMARKS_MAX 16
+struct json_bookmarks {
+    uint32_t count;
+    struct json_bookmark {
+        const uint8_t *object; /* the opening brace */
+        struct slice key;
+        size_t at; /* the distance of the member from that brace */
+    } items[JSON_BOOKMARKS_MAX];
+};
+
 /* A stored document. It must outlive its lazy nodes. */
 struct json_source {
     struct json_parts parts;
     struct arena *arena; /* receives the expanded nodes */
     /* If this budget has a limit, the caller must discard the results once it is exhausted. */
     struct work_budget *work;
+    struct json_bookmarks *bookmarks; /* It may be NULL. */
 };
 
 struct json json_lazy_root(const struct json_source *source);

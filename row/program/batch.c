@@ -336,7 +336,9 @@ struct program_batch *program_batch_open(struct program_run *run, uint64_t work_
     struct program_batch *batch = arena_new(run->scratch, struct program_batch);
     batch->run = run;
     batch->work_max = work_max;
-    batch->has_given_up = program->code_count + input_count > ITEM_COUNT_MAX ||
+    /* The JSON paths of a row share their work, so they run one after the other. */
+    batch->has_given_up = program->reads_json ||
+                          program->code_count + input_count > ITEM_COUNT_MAX ||
                           counts[0] + counts[1] + counts[2] > OPERAND_COUNT_MAX;
     if (batch->has_given_up) return batch;
     for (uint32_t kind = 0; kind < KIND_COUNT; kind++)

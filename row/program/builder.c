@@ -153,6 +153,14 @@ program_operand program_emit_distance(struct program_builder *builder, program_o
                        (struct program_code){.op = PROGRAM_DISTANCE, .a = a, .b = b, .d = metric});
 }
 
+program_operand program_emit_json(struct program_builder *builder, enum program_json result,
+                                  program_operand document, program_operand path) {
+    note_operand(builder, path);
+    return emit_result(builder,
+                       (struct program_code){
+                           .op = PROGRAM_JSON, .aux = (uint8_t)result, .a = document, .b = path});
+}
+
 /* Returns the index of a type in the program's type list, adding the type if it is new. */
 static uint16_t type_number(struct program_builder *builder, const struct column_type *type) {
     uint32_t count = (uint32_t)(builder->types.size / sizeof(*type));

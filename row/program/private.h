@@ -50,6 +50,7 @@ static inline uint32_t program_orders_of(uint8_t op) {
 static inline bool program_code_has_b(const struct program_code *code) {
     return (code->op >= PROGRAM_EQ && code->op <= PROGRAM_XOR) || code->op == PROGRAM_LIKE ||
            code->op == PROGRAM_ARITHMETIC || code->op == PROGRAM_DISTANCE ||
+           (code->op == PROGRAM_JSON && code->b != OPERAND_NONE) ||
            (code->op >= PROGRAM_IN_BLOOM_FILTER && code->op <= PROGRAM_SUBSTRING);
 }
 static inline bool program_code_has_d(const struct program_code *code) {
@@ -98,6 +99,7 @@ struct program {
     bool collects_long_texts; /* whether a group key or aggregate argument can be a long string */
     bool has_ordered_groups;
     bool outputs_distances;
+    bool reads_json;                /* Some instruction is PROGRAM_JSON. */
     const struct program *finisher; /* the program for finished groups, or NULL */
 };
 
@@ -117,6 +119,7 @@ struct program_run {
     struct row_parts row;
     struct collected *collected;
     struct ordered_groups *ordered_groups;
+    struct program_paths *paths;  /* the state of PROGRAM_JSON, or NULL if the program has none */
     struct program_run *finisher; /* the run of program->finisher, or NULL */
     uint64_t limit;
     uint32_t warning_count;
@@ -146,6 +149,11 @@ struct byte_range program_text_range(const struct program_code *code,
 /* Executes one instruction other than a jump. */
 MUST_USE enum status program_execute(struct program_run *run, const struct program_code *code,
                                      const struct program_operands *operands, struct value *dst);
+/* Allocates run->paths, or forgets what it knows of the previous row. */
+void program_json_begin_row(struct program_run *run);
+/* Executes PROGRAM_JSON. Returns INVALID if the path is malformed or has a wildcard. */
+MUST_USE enum status program_json(struct program_run *run, const struct program_code *code,
+                                  const struct program_operands *operands, struct value *dst);
 /* Returns whether the filter certainly rejects a row that has these values. */
 bool program_rejects_values(struct program_run *run, struct value *values);
 const struct value *program_column_value(struct program_run *run, uint32_t column,

@@ -150,6 +150,9 @@ static bool code_legal(const struct program *program, uint32_t place,
                (code->d == OPERAND_NONE || operand_legal(program, code->d));
     case PROGRAM_DISTANCE:
         return a_legal && b_legal && dst_legal(program, code) && operand_legal(program, code->d);
+    case PROGRAM_JSON:
+        return a_legal && dst_legal(program, code) && code->aux <= PROGRAM_JSON_LENGTH &&
+               (code->b == OPERAND_NONE || (b_legal && (code->b & 0xc000) == OPERAND_PARAM));
     case PROGRAM_LENGTH:
     case PROGRAM_LOWER:
     case PROGRAM_UPPER: return a_legal && dst_legal(program, code) && collation_legal(code->c);
@@ -298,6 +301,8 @@ static void derive_work_costs(struct program *program) {
     const struct program_section_range output = program->sections[SECTION_OUTPUT];
     for (uint32_t i = output.start; i < output.end; i++)
         program->outputs_distances |= program->code[i].op == PROGRAM_DISTANCE;
+    for (uint32_t i = 0; i < program->code_count; i++)
+        program->reads_json |= program->code[i].op == PROGRAM_JSON;
     program->work_costs[SECTION_OUTPUT] +=
         WORK_PER_ITEM * (uint32_t)(program->group_count + program->aggregate_count);
     for (uint32_t i = 0; i < program->group_count; i++)

@@ -97,12 +97,17 @@ static inline program_operand operand_column(uint32_t index) {
     O(DAY, 38)                                                                                     \
     O(DATE, 39)                                                                                    \
     O(DISTANCE, 40) /* dst = DISTANCE(a, b, d); only from FORMAT_LEVEL_0_10 on */                  \
-    O(LENGTH, 41)   /* dst = CHAR_LENGTH(a) in c; only from FORMAT_LEVEL_0_12 on */
+    O(LENGTH, 41)   /* dst = CHAR_LENGTH(a) in c; only from FORMAT_LEVEL_0_12 on */                \
+    O(JSON, 42)     /* dst = aux(a -> b), aux: enum program_json; from FORMAT_LEVEL_0_12 on */
 
 #define PROGRAM_OP_ENUM(name, number) PROGRAM_##name = (number),
 enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
-#define PROGRAM_OP_COUNT 42
+#define PROGRAM_OP_COUNT 43
+
+/* What the instruction JSON returns of the value that it finds: that value, its JSON_UNQUOTE or its
+ * JSON_LENGTH. Its path is a parameter without wildcards, or OPERAND_NONE for the root. */
+enum program_json { PROGRAM_JSON_VALUE = 0, PROGRAM_JSON_TEXT = 1, PROGRAM_JSON_LENGTH = 2 };
 
 /* The sections of a pushed-down program. Each has its own range of instructions and runs
  * separately. */
@@ -181,6 +186,8 @@ struct program_text {
 program_operand program_emit_text(struct program_builder *builder, const struct program_text *text);
 program_operand program_emit_distance(struct program_builder *builder, program_operand a,
                                       program_operand b, program_operand metric);
+program_operand program_emit_json(struct program_builder *builder, enum program_json result,
+                                  program_operand document, program_operand path);
 program_operand program_emit_cast(struct program_builder *builder, program_operand a,
                                   const struct column_type *type);
 

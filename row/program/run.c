@@ -409,6 +409,7 @@ static uint64_t text_work(const struct program_code *code, const struct value *a
     case PROGRAM_JUMP_IF_NULL:
     case PROGRAM_JUMP_IF_NOT_NULL:
     case PROGRAM_IN:
+    case PROGRAM_JSON:
     case PROGRAM_LIKE: return 0;
     case PROGRAM_LEFT:
     case PROGRAM_RIGHT:
@@ -465,6 +466,7 @@ enum status program_execute(struct program_run *run, const struct program_code *
     case PROGRAM_DAY:
     case PROGRAM_DATE: *dst = date_part(code->op, a); return STATUS_OK;
     case PROGRAM_DISTANCE: return distance_compute(a, b, operands->d, dst);
+    case PROGRAM_JSON: return program_json(run, code, operands, dst);
     case PROGRAM_MOVE: *dst = *a; return STATUS_OK;
     case PROGRAM_NOT: {
         int is_true = truth_in(a);
@@ -514,6 +516,7 @@ enum status program_run_section(struct program_run *run, enum program_section se
     work_budget_add(&run->work_budget, program->work_costs[section]);
     if (range.start == range.end) return STATUS_OK;
     memset(run->registers, 0, program->register_count * sizeof(struct value));
+    if (program->reads_json) program_json_begin_row(run);
     const struct program_code *first = program->code, *end = first + range.end;
     enum status status = STATUS_OK;
     for (const struct program_code *next = first + range.start;

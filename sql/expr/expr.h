@@ -377,15 +377,16 @@ const char *expr_overflow_type_name(const struct column_type *type);
 /* The most entries in struct expr_guards, which lists the operations that are pushed down only for
  * some values of their constant operands. A shard cannot yield within a row, so it must not get a
  * slow LIKE pattern (collation_like_is_slow) for long strings. It cannot report a division by zero
- * either. The operands can be parameters, so they are checked again for each execution. */
-#define EXPR_GUARDS_MAX 8
+ * either, and follows only valid JSON paths without wildcards. The operands can be parameters, so
+ * they are checked again for each execution. */
+#define EXPR_GUARDS_MAX 32
 struct expr_guards {
     const struct expr *items[EXPR_GUARDS_MAX];
     uint32_t count;
     /* supplies the operands' values, or NULL if they are not known yet */
     struct eval_context *eval;
 };
-/* Returns whether the present operands keep a LIKE or a division from being pushed down. Returns
+/* Returns whether the present operands keep a guarded operation from being pushed down. Returns
  * false if `eval` is NULL or an operand cannot be evaluated. */
 bool expr_guard_fails(const struct expr *expr, struct eval_context *eval);
 

@@ -23,6 +23,10 @@ enum status operand_report_json(const struct expr *source, struct eval_context *
                                 enum column_kind target) {
     const struct column_type type = {.kind = (uint8_t)target};
     const char *name = "cast_as_json";
+    /* The shards may have computed the call. */
+    if (source->kind == EXPR_SLOT && source->origin != NULL &&
+        expr_is_call_of(source->origin, BUILTIN_JSON_EXTRACT))
+        source = source->origin;
     if (source->kind == EXPR_CALL) name = function_lower_case(source->function, context->arena);
     if (source->kind == EXPR_COLUMN && source->column_name != NULL)
         name = arena_text(context->arena, source->column_name->column);

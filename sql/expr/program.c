@@ -16,6 +16,7 @@
 #include <math.h>
 
 #include "base/grow.h"
+#include "row/json/json_path.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/deferred.h"
 #include "sql/expr/function.h"
@@ -185,6 +186,18 @@ static bool is_zero(const struct value *value) {
     return !value_is_null(value) && operand_to_double_quiet(value) == 0;
 }
 
+/* Returns whether a shard can follow the JSON path. It converts no character set. */
+static bool is_simple_path(const struct value *value, struct arena *arena) {
+    if (value->kind != VALUE_STRING) return value_is_null(value);
+    const struct slice text = value_slice(value);
+    struct json_path path;
+    size_t bad_at;
+    return text.size <= TEXT_BYTES_SHORT &&
+           (collation_charset(value->collation)->id == CHARSET_UTF8MB4 ||
+            charset_check(CHARSET_ASCII, text) == text.size) &&
+           json_path_parse(text, arena, &path, &bad_at) == STATUS_OK && !path.is_wild;
+}
+
 bool expr_guard_fails(const struct expr *expr, struct eval_context *eval) {
     for (uint32_t i = 1; i < expr->arg_count && eval != NULL; i++) {
         struct value operand;
@@ -192,6 +205,7 @@ bool expr_guard_fails(const struct expr *expr, struct eval_context *eval) {
         if (expr->kind == EXPR_LIKE)
             return operand.kind == VALUE_STRING &&
                    collation_like_is_slow(expr->collation, value_slice(&operand), expr->operation);
+        if (expr->kind == EXPR_CALL) return !is_simple_path(&operand, eval->arena);
         if (is_zero(&operand)) return true;
     }
     return false;
@@ -548,11 +562,40 @@ static enum status emit_distance(const struct expr *expr, struct expr_program *p
     return status;
 }
 
+static bool is_path_pushed(const struct expr *call, const struct expr_program *program) {
+    const struct expr *path = call->args[1];
+    if (path->kind == EXPR_CONSTANT) return is_simple_path(&path->value, program->arena);
+    return path->kind == EXPR_PARAMETER && is_parameter(path, program) &&
+           (program->guards == NULL || guard_passes(call, program->guards));
+}
+
+/* Compiles JSON_EXTRACT, JSON_UNQUOTE or JSON_LENGTH of a JSON column or of a part of one. */
+static enum status emit_json(const struct expr *expr, struct expr_program *program,
+                             program_operand *operand_out) {
+    const enum program_json result = (enum program_json)expr->function->variant;
+    if (result == PROGRAM_JSON_TEXT && expr_is_call_of(expr->args[0], BUILTIN_JSON_EXTRACT))
+        expr = expr->args[0];
+    const struct expr *document = expr->args[0];
+    /* The planner checks no guards for assignments. */
+    if (program->builder->section == SECTION_ASSIGN || program->format_level < FORMAT_LEVEL_0_12 ||
+        document->type.kind != COLUMN_JSON || expr->arg_count > 2 ||
+        (document->kind != EXPR_COLUMN && document->kind != EXPR_CALL) ||
+        (expr->arg_count == 2 && !is_path_pushed(expr, program)))
+        return STATUS_UNSUPPORTED;
+    const enum status status = emit(document, program, operand_out);
+    if (status != STATUS_OK) return status;
+    const program_operand path =
+        expr->arg_count == 2 ? parameter_of(expr->args[1], program) : OPERAND_NONE;
+    *operand_out = program_emit_json(program->builder, result, *operand_out, path);
+    return STATUS_OK;
+}
+
 static enum status emit_call(const struct expr *expr, struct expr_program *program,
                              program_operand *operand_out) {
     bool is_known = expr->function->class == FUNCTION_SCALAR && expr->function->kind != 0;
     if (!is_known) return STATUS_UNSUPPORTED;
     if (function_is_distance(expr->function)) return emit_distance(expr, program, operand_out);
+    if (expr->function->kind == PROGRAM_JSON) return emit_json(expr, program, operand_out);
     const bool is_date_part =
         expr->function->kind >= PROGRAM_YEAR && expr->function->kind <= PROGRAM_DATE;
     return is_date_part ? emit_date_part(expr, program, operand_out)

@@ -263,6 +263,7 @@ static void search_below(struct text_search *search, struct json *place) {
         add_found(search);
     for (uint32_t i = 0; i < place->count && json_walk_step(&search->walk); i++) {
         if (search->wants_one && search->count > 0) break;
+        if (place->items[i].kind < JSON_STRING) continue;
         if (place->kind == JSON_OBJECT)
             json_path_print_member(place->items[i].key, &search->path);
         else

@@ -183,6 +183,6 @@ static const struct function functions[] = {
     PURE_FUNCTION("JSON_STORAGE_SIZE", 1, 1, "j", NULLABLE, function_resolve_int,
                   eval_storage_size),
     PURE_FUNCTION("JSON_UNQUOTE", 1, 1, "s", NULLABLE, resolve_unquote, eval_unquote,
-                  .id = BUILTIN_JSON_UNQUOTE),
+                  .id = BUILTIN_JSON_UNQUOTE, .kind = PROGRAM_JSON, .variant = PROGRAM_JSON_TEXT),
 };
 const struct function_list function_json_texts = {functions, ARRAY_COUNT(functions)};

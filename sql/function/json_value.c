@@ -44,7 +44,8 @@ static enum status resolve_value(struct function_call *call) {
 }
 
 static const struct function functions[] = {
-    PURE_FUNCTION("JSON_VALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_value, eval_value),
+    PURE_FUNCTION("JSON_VALUE", 2, 2, "ss", FUNCTION_ALWAYS_NULLABLE, resolve_value, eval_value,
+                  .id = BUILTIN_JSON_VALUE),
 };
 const struct function_list function_json_value = {functions, ARRAY_COUNT(functions)};
 

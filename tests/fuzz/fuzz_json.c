@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (json_read(slice_of(data, size), &arena, &stored, &json) == STATUS_OK)
         json_value(&json, &arena);
     struct work_budget work = {0};
-    const struct json_source source = {json_tags_split(slice_of(data, size)), &arena, &work};
+    const struct json_source source = {json_tags_split(slice_of(data, size)), &arena, &work, NULL};
     json = json_lazy_root(&source);
     if (json_lazy_follow(&json, &(struct json_leg){.kind = JSON_LEG_CELL, .from = {0, true}}, 1) &&
         json_expand(&json) == STATUS_OK)

@@ -77,7 +77,7 @@ enum status json_lazy_of(const struct expr *expr, struct eval_context *context, 
     struct work_budget *work = arena_alloc(context->arena, sizeof *work);
     struct json_source *source = arena_alloc(context->arena, sizeof *source);
     *work = (struct work_budget){.waiter = context->waiter};
-    *source = (struct json_source){json_tags_split(value_slice(value)), context->arena, work};
+    *source = (struct json_source){json_tags_split(value_slice(value)), context->arena, work, NULL};
     *out = json_lazy_root(source);
     return STATUS_OK;
 }

@@ -14,12 +14,15 @@
  *       values cause no error, and must not belong to a view, which may hide rows.
  *   (PRUNE-4) If the SQL daemon reads a BLOB or TEXT only through summaries, such as LENGTH, LEFT,
  *       LIKE and IS NULL, the scan returns those in its place. A summary raises no condition, so
- *       the shards may also compute it for rows that never reach it.
+ *       the shards may also compute it for rows that never reach it. The summaries of a JSON
+ *       document are its JSON_LENGTH and the parts that paths without wildcards select.
  */
 #include "base/grow.h"
 #include "row/format/local_stub.h"
 #include "sql/expr/function.h"
+#include "sql/expr/json/column.h"
 #include "sql/expr/node.h"
+#include "sql/function/function.h"
 #include "sql/plan/shard_join_private.h"
 
 #define PRUNED_NODES_MAX 512 /* larger plans are not pruned, because this pass never yields */
@@ -247,8 +250,10 @@ static bool node_has_slot(const struct plan_node *node, uint32_t slot) {
     return false;
 }
 
+/* The parts of a JSON document do not count, because they seldom overlap. */
 static bool is_long_summary(const struct expr *expr) {
-    return column_type_bytes_max(&expr->type) > SUMMARY_BYTES_SHORT;
+    return expr->type.kind != COLUMN_JSON &&
+           column_type_bytes_max(&expr->type) > SUMMARY_BYTES_SHORT;
 }
 
 /* Returns whether the expression is a summary of its first argument (PRUNE-4). */
@@ -256,7 +261,7 @@ static bool is_summary(struct planner *planner, struct expr *expr) {
     const bool is_scalar = expr->kind == EXPR_CALL && expr->function->class == FUNCTION_SCALAR;
     const uint16_t op = is_scalar ? expr->function->kind : 0;
     if (expr->kind != EXPR_IS_NULL && expr->kind != EXPR_LIKE && op != PROGRAM_LENGTH &&
-        (op < PROGRAM_LEFT || op > PROGRAM_SUBSTRING))
+        op != PROGRAM_JSON && (op < PROGRAM_LEFT || op > PROGRAM_SUBSTRING))
         return false;
     const struct expr *column = expr->args[0];
     if (column->kind != EXPR_COLUMN || column->table == NULL || column->table->kind != BOUND_BASE ||
@@ -287,11 +292,42 @@ static struct expr *placeholder_of(struct placeholders *all, struct expr *expr) 
     return placeholder_add(all, expr);
 }
 
+/* Turns a call such as JSON_KEYS(j, path) into JSON_KEYS(j->path), if that part is a summary. */
+static struct expr *with_json_part(struct placeholders *all, struct expr *call) {
+    struct arena *arena = all->planner->arena;
+    /* A missing part is NULL, which JSON_VALUE cannot tell from a NULL document. */
+    const bool is_value = expr_is_call_of(call, BUILTIN_JSON_VALUE) &&
+                          call->json_column->on_empty == JSON_RESPONSE_NULL;
+    if (!is_value && !(expr_is_call_of(call, BUILTIN_JSON_KEYS) && call->arg_count == 2) &&
+        !(expr_is_call_of(call, BUILTIN_JSON_CONTAINS) && call->arg_count == 3))
+        return call;
+    struct expr *part = expr_new(arena, EXPR_CALL, 2);
+    part->function = function_find(SLICE_LITERAL("JSON_EXTRACT"));
+    part->eval = part->function->eval;
+    part->args[0] = call->args[0];
+    part->args[1] = call->args[call->arg_count - 1];
+    part->type = (struct column_type){.kind = COLUMN_JSON, .collation = COLLATION_UTF8MB4_BIN};
+    part->collation = COLLATION_UTF8MB4_BIN;
+    part->flags = EXPR_NULLABLE;
+    if ((part = placeholder_of(all, part)) == NULL) return call;
+    struct expr *copy = expr_copy(arena, call);
+    copy->args[0] = part;
+    copy->arg_count--;
+    copy->origin = call;
+    if (is_value) {
+        struct json_column *column = arena_new(arena, struct json_column);
+        *column = *call->json_column;
+        column->path.count = 0;
+        copy->json_column = column;
+    }
+    return copy;
+}
+
 /* Returns the expression with placeholders. It copies each node that it has to change. */
 static struct expr *replaced(struct placeholders *all, struct expr *expr) {
     struct expr *copy = placeholder_of(all, expr);
     if (copy != NULL) return copy;
-    copy = expr;
+    copy = expr = with_json_part(all, expr);
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         struct expr *arg = replaced(all, expr->args[i]);
         if (arg == expr->args[i]) continue;

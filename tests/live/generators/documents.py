@@ -22,9 +22,10 @@ VALUES = ("@->W", "@->>W", "JSON_EXTRACT(@, W, W)", "JSON_EXTRACT(@, P, W, P, P,
           "JSON_SET(@, P, V, P, V)", "JSON_INSERT(@, P, V)", "JSON_REPLACE(@, P, V, P, V)", "JSON_REMOVE(@, P, P)",
           "JSON_ARRAY_APPEND(@, P, V, P, V)", "JSON_ARRAY_INSERT(@, P, V)", "JSON_MERGE_PRESERVE(@, D, @, D)",
           "JSON_MERGE_PATCH(@, D, D)", "JSON_MERGE_PATCH(D, @, @->P, D)", "JSON_SEARCH(@, 'all', 'a%')",
-          "JSON_SEARCH(@, 'one', '%', NULL, W, P)", "JSON_ARRAY(@->P, @->W)", "CONCAT(@->>P, @->>P)")
+          "JSON_SEARCH(@, 'one', '%', NULL, W, P)", "JSON_ARRAY(@->P, @->W)", "CONCAT(@->>P, @->>P)",
+          "@->P + 1", "@->>P + 1", "JSON_UNQUOTE(@)", "JSON_VALUE(@, P DEFAULT 'x' ON EMPTY)", "JSON_VALUE(@, P RETURNING JSON)")
 CONDITIONS = ("@->P = V", "@->P > V", "@->>P = 'a'", "@->>W < 'b'", "@->>P LIKE 'a%'", "@->P IS NULL", "JSON_LENGTH(@, P) > 1",
-              "@->>P IN ('1', 'null')", "@->P <=> @->P", "JSON_CONTAINS(@, D, P)")
+              "@->>P IN ('1', 'null')", "@->P <=> @->P", "@->P", "@->P BETWEEN 1 AND 2", "JSON_CONTAINS(@, D, P)")
 QUERIES = ("SELECT id, {value}, {other} FROM t ORDER BY id", "SELECT id, {value} FROM t WHERE {condition} ORDER BY id",
            "SELECT {value} FROM t WHERE id = 3", "SELECT COUNT({value}), SUM(JSON_LENGTH(@)) FROM t WHERE {condition}",
            "SELECT @->>P AS k, COUNT(*) FROM t GROUP BY k ORDER BY k", "SELECT id, {value} FROM t ORDER BY @->>P, id LIMIT 5",

@@ -91,6 +91,40 @@ def test_a_summary_of_a_value_reads_and_sends_only_its_parts(cluster, ann, kind,
         assert cost_of("SELECT SUBSTRING(b, 300000, 9), RIGHT(b, 9) FROM t WHERE id = 2") < size * 0.7
 
 
+PARTS = ("j->>'$.b.name'", "JSON_LENGTH(j)", "JSON_VALUE(j, '$.b.tags[last]')", "JSON_CONTAINS(j, '7', '$.b.tags')", "JSON_KEYS(j, '$.b')",
+         "JSON_TYPE(JSON_EXTRACT(j, '$.b'))", "CONCAT(j->'$.b.name', j->'$.c', j->'$.b.tags')")
+
+
+@pytest.mark.parametrize("size", [4000, 600000])
+def test_the_shards_send_only_the_parts_of_a_document(cluster, ann, size):
+    def sent_bytes():
+        (store,) = stores_of(cluster).values()
+        return store["detail"]["sent_bytes"]
+
+    count = max(2, 600000 // size)
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, n INT, j JSON)")
+    document = f"JSON_OBJECT('a', REPEAT('x', {size}), 'b', JSON_OBJECT('name', 'n', 'tags', JSON_ARRAY(7, 8)))"
+    run(ann, "INSERT INTO t VALUES " + ", ".join(f"({number}, {number}, {document})" for number in range(count)))
+    cluster.wait_until_quiescent()
+    for reader in READERS:
+        before = sent_bytes()
+        for part in PARTS:
+            run(ann, reader.format(e=part))
+        assert sent_bytes() - before < size * count / 2, reader
+
+
+def test_a_cached_plan_leaves_wild_and_malformed_paths_to_the_sql_daemon(ann):
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, j JSON)")
+    run(ann, """INSERT INTO t VALUES (1, '{"a": [1, "x"]}'), (2, NULL)""")
+    run(ann, "PREPARE s FROM 'SELECT JSON_EXTRACT(j, ?) FROM t WHERE id = ?'")
+    for path, row, expected in (("'$.a[0]'", 1, "1"), ("'$.*[0]'", 1, "[1]"), ("'$.'", 2, None), ("NULL", 1, None), ("'$.a[1]'", 1, '"x"')):
+        run(ann, f"SET @path = {path}, @id = {row}")
+        assert run(ann, "EXECUTE s USING @path, @id")[0] == (expected,)
+        assert run(ann, f"SELECT JSON_EXTRACT(j, {path}) FROM t WHERE id = {row}")[0] == (expected,)
+    run(ann, "SELECT j->'$.a[1]' + 1 FROM t")
+    assert "from column json_extract" in run(ann, "SHOW WARNINGS")[0][2]
+
+
 @pytest.mark.parametrize("kind", ["LONGBLOB", "LONGTEXT", "LONGTEXT CHARSET latin1", "LONGTEXT CHARSET utf16"])
 def test_the_shards_compute_the_same_summaries_as_the_sql_daemon(ann, kind):
     def both_ways(sql):

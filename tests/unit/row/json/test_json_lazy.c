@@ -69,7 +69,9 @@ Test(json_lazy, a_lazy_tree_equals_the_parsed_one) {
         random_open(&random, seed);
         const struct json tree = random_json(&random, 4, arena);
         struct work_budget work = {0};
-        const struct json_source source = {json_tags_split(stored_of(&tree, arena)), arena, &work};
+        struct json_bookmarks marks = {0};
+        const struct json_source source = {json_tags_split(stored_of(&tree, arena)), arena, &work,
+                                           &marks};
         expect_same(json_lazy_root(&source), &tree, arena);
         fixture_close(&fixture);
     }
@@ -92,22 +94,26 @@ Test(json_lazy, a_corrupt_text_is_read_within_its_bounds) {
         random_open(&random, seed);
         struct work_budget work = {0};
         const struct json_source source = {
-            {.text = random_text(&random, 140, arena)}, arena, &work};
+            {.text = random_text(&random, 140, arena)}, arena, &work, NULL};
         struct json root = json_lazy_root(&source);
         visit_all(&root, arena);
         fixture_close(&fixture);
     }
 }
 
-Test(json_lazy, a_path_takes_no_memory_and_reads_no_later_member) {
-    struct fixture fixture;
-    struct arena *arena = fixture_open(&fixture);
+static struct slice even_members(struct arena *arena) {
     struct buffer text = buffer_of(arena);
     for (uint32_t i = 10000; i < 30000; i += 2)
         buffer_printf(&text, "%s\"%u\": [%u]", text.size == 0 ? "{" : ", ", i, i);
     buffer_append_byte(&text, '}');
+    return buffer_slice(&text);
+}
+
+Test(json_lazy, a_path_takes_no_memory_and_reads_no_later_member) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
     struct work_budget work = {.limit = 1000};
-    const struct json_source source = {{.text = buffer_slice(&text)}, NULL, &work};
+    const struct json_source source = {{.text = even_members(arena)}, NULL, &work, NULL};
     struct json_leg leg = {.kind = JSON_LEG_MEMBER, .name = SLICE_LITERAL("10100")};
     struct json json = json_lazy_root(&source);
     cr_assert(json_lazy_follow(&json, &leg, 1));
@@ -119,5 +125,24 @@ Test(json_lazy, a_path_takes_no_memory_and_reads_no_later_member) {
     leg.name = SLICE_LITERAL("29998");
     cr_expect_not(json_lazy_follow(&json, &leg, 1), "The scan ends at the budget's limit.");
     cr_expect(work_budget_is_exhausted(&work));
+    fixture_close(&fixture);
+}
+
+Test(json_lazy, the_paths_of_a_row_share_one_pass) {
+    struct fixture fixture;
+    struct arena *arena = fixture_open(&fixture);
+    struct work_budget work = {0};
+    struct json_bookmarks marks = {0};
+    const struct json_source source = {{.text = even_members(arena)}, NULL, &work, &marks};
+    uint64_t first_work = 0;
+    for (uint32_t key = 29000; key < 30000; key += 100) {
+        const struct json_leg leg = {.kind = JSON_LEG_MEMBER,
+                                     .name = slice_of_text(arena_printf(arena, "%u", key))};
+        struct json json = json_lazy_root(&source);
+        cr_assert(json_lazy_follow(&json, &leg, 1));
+        cr_expect(slice_equal(slice_part(json_lazy_parts(&json).text, 1, 5), leg.name));
+        if (first_work == 0) first_work = work.spent;
+    }
+    cr_expect_lt(work.spent, first_work * 11 / 10);
     fixture_close(&fixture);
 }
