@@ -355,6 +355,11 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
     if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
     facts->rows = plan_matching_rows(search->planner, &want, path);
     const struct table_statistics *statistics = plan_statistics(search->planner, table->base);
+    const struct bound_table *chosen = search->where->chosen_table;
+    if (chosen != NULL && chosen != table && !path->is_sampled &&
+        !plan_statement_may_lock(search->planner))
+        facts->cost +=
+            cost_of_skew(path->rows, cost_frequent_rows(path, statistics, search->planner->sets));
     facts->table_rows =
         statistics != NULL ? MAX(1.0, (double)statistics->rows) : ASSUMED_TABLE_ROWS;
 }
@@ -413,7 +418,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     if (needs_one)
         found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS) * (1 + path->cold_row_cost);
     else if (found.is_possible && !plan_statement_may_lock(planner))
-        found.frequent_rows = cost_frequent_rows(path, plan_statistics(planner, table->base));
+        found.frequent_rows =
+            cost_frequent_rows(path, plan_statistics(planner, table->base), planner->sets);
     plan_release(planner, &mark);
     return found;
 }
