@@ -33,6 +33,10 @@ MUST_USE enum status cluster_sequence_raise(struct cluster *cluster, struct wait
 /* Discards this daemon's cached AUTO_INCREMENT values for the table. Call it when a generated value
  * has collided with an explicit one, so that the next value comes from the system shard (X11). */
 void cluster_sequence_forget(struct cluster *cluster, const struct table *table);
+/* Puts values that no row has got back into this daemon's cache. Returns false, and does nothing,
+ * unless the daemon caches the table's values and [first, end) are the last that it has given. */
+bool cluster_sequence_give_back(struct cluster *cluster, uint64_t table_id, uint64_t first,
+                                uint64_t end);
 /* Returns the unused values of all counters to the system shard, because this daemon exits. The
  * caller should step the handle until cluster_sequences_are_idle holds. */
 void cluster_sequences_return(struct cluster *cluster);

@@ -519,6 +519,16 @@ void cluster_sequence_forget(struct cluster *cluster, const struct table *table)
     counter_drop_range(counter_of(cluster, table, SEQUENCE_AUTO_INCREMENT));
 }
 
+bool cluster_sequence_give_back(struct cluster *cluster, uint64_t table_id, uint64_t first,
+                                uint64_t end) {
+    struct counter *counter = map_find(&cluster->sequences.counters, table_id);
+    if (counter == NULL || counter->next != end || !counter->is_range_requested ||
+        counter->rpc.state == RPC_SENT)
+        return false;
+    counter->next = first;
+    return true;
+}
+
 enum status cluster_sequence_peek(struct cluster *cluster, struct waiter *waiter,
                                   const struct table *table, uint64_t *next_out) {
     return cluster_sequence_peek_within(cluster, waiter, table, 0, next_out);

@@ -258,8 +258,8 @@ enum status binlog_wait_for_gtids(struct session *session, const struct waiting_
     struct waiter *waiter = session->waiter;
     struct gtid_set wanted;
     uint64_t until_us = 0;
-    session_note_side_effect(session);
-    enum status status = wait_read_set(session, &call->args[0], &wanted);
+    enum status status = session_note_side_effect(session);
+    if (status == STATUS_OK) status = wait_read_set(session, &call->args[0], &wanted);
     if (status == STATUS_OK) status = wait_read_timeout(session, call, &until_us);
     for (uint64_t poll_us = POLL_US_MIN; status == STATUS_OK;
          poll_us = backoff_next(poll_us, POLL_US_MIN, POLL_US_MAX)) {

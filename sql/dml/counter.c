@@ -169,6 +169,7 @@ void insertion_forget_draws(struct insertion *insertion) {
 enum status insertion_fill_row_id(struct insertion *insertion) {
     struct drawn_range *ids = &insertion->row_ids;
     if (insertion->row_id_column < 0) return STATUS_OK;
+    if (insertion->joins_hold) ids->end++; /* The row gets its real id when it is sent (HOLD-4). */
     if (ids->next == ids->end) {
         uint64_t count = insertion->plan->query != NULL
                              ? MIN(insertion->row_at + 1, (uint64_t)SELECT_DRAW_MAX)

@@ -20,7 +20,10 @@
  *       the statement has any.
  *   (DML-INSERT-7) A batch computes all its rows before it writes the first. That must not be
  *       observable, so rows are written one by one if a subquery or a stored function may read the
- *       target, or if ON DUPLICATE KEY UPDATE shares user variables with the rows.
+ *       target, or if ON DUPLICATE KEY UPDATE shares user variables with the rows. A hold
+ *       (hold.h) keeps the batches until a trigger or function does read it.
+ *   (DML-INSERT-8) Under a hold, explicit values raise the table's sequence only after their rows
+ *       are written, because the repetition of a failed batch may stop at an earlier row.
  */
 #include "sql/dml/insert.h"
 #include "base/format_level.h"
@@ -291,8 +294,8 @@ enum status insertion_encode(struct insertion *insertion, struct slice *row_out)
     return status == STATUS_OK ? STATUS_OK : exec_report_failure(insertion->execution, status);
 }
 
-/* Adds the row to the batch of an upsert. Its AUTO_INCREMENT value is generated later, when the row
- * is checked for conflicts (ON-DUPLICATE-6). */
+/* Adds the row to the batch of an upsert, or for a hold. Its AUTO_INCREMENT value is generated
+ * later, when the row is checked for conflicts (ON-DUPLICATE-6) or sent (HOLD-4). */
 static enum status propose_row(struct insertion *insertion, const struct value *counter) {
     struct row_write write = {.kind = ROW_INSERT,
                               .needs_counter = insertion_needs_counter(insertion, counter)};
@@ -309,8 +312,26 @@ static enum status propose_row(struct insertion *insertion, const struct value *
 
 /* ---- all rows ---- */
 
+/* Sends rows whose AFTER triggers have run. These have seen the generated values, so the rows
+ * cannot get others (DML-COUNTER-2). */
+static enum status send_held(struct dml_batch *batch) {
+    batch->redraw = NULL;
+    const enum status status = dml_batch_send(batch, WRITE_PART);
+    batch->redraw = insertion_redraw;
+    return status;
+}
+
+static enum status join_hold(struct insertion *insertion) {
+    struct execution *execution = insertion->execution;
+    if (exec_has_deferred_error(execution)) return STATUS_INVALID;
+    insertion->batch.written++;
+    return dml_hold_add(execution->context->hold, &insertion->batch);
+}
+
 static enum status send_batch(struct insertion *insertion, enum write_extent extent) {
+    if (insertion->joins_hold) return join_hold(insertion);
     if (insertion->is_upsert) return insertion_upsert(insertion, extent);
+    if (dml_is_holding(insertion->execution)) return send_held(&insertion->batch);
     const struct exec_context *context = insertion->execution->context;
     struct dml_batch *batch = &insertion->batch;
     const uint64_t written = batch->written;
@@ -392,6 +413,8 @@ static enum status fill_child_counter(struct insertion *insertion) {
 static enum status finish_row(struct insertion *insertion) {
     bool is_given =
         insertion->counter_column >= 0 && insertion->is_given[insertion->counter_column];
+    /* A value with a side effect may have stopped the hold. */
+    insertion->joins_hold &= dml_is_holding(insertion->execution);
     enum status status = fill_rest(insertion);
     if (status == STATUS_OK) status = fire_before(insertion, &is_given);
     if (status == STATUS_OK)
@@ -403,7 +426,7 @@ static enum status finish_row(struct insertion *insertion) {
     if (status == STATUS_END) return STATUS_OK; /* IGNORE skipped the row. */
     if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
     if (status != STATUS_OK) return status;
-    if (insertion->is_upsert) return propose_row(insertion, counter);
+    if (insertion->is_upsert || insertion->joins_hold) return propose_row(insertion, counter);
     struct row_write write = {.kind = ROW_INSERT};
     const bool needs_counter = insertion_needs_counter(insertion, counter);
     if (needs_counter && insertion_group_needs_flush(insertion)) status = flush_part(insertion);
@@ -436,17 +459,33 @@ static enum status send_row(struct insertion *insertion) {
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
+/* Goes on as if the current row had been written. Returns END while the batch has room. An upsert
+ * runs the AFTER triggers later, when it knows what becomes of the row. */
+static enum status hold_row(struct insertion *insertion) {
+    struct dml_batch *batch = &insertion->batch;
+    const struct exec_context *context = insertion->execution->context;
+    enum status status = insertion->is_upsert ? STATUS_OK : fire(insertion, AST_AFTER);
+    if (status != STATUS_OK || batch->count == 0) return status;
+    if (!dml_batch_is_full(batch) && !dml_row_is_long(context->eval->arena->used_bytes))
+        return STATUS_END;
+    status = send_batch(insertion, WRITE_PART);
+    if (status == STATUS_OK) status = dml_hold_send_rows(context->hold, context);
+    return status == STATUS_OK ? insertion_raise_counter(insertion) : status; /* DML-INSERT-8 */
+}
+
 static enum status after_row(struct insertion *insertion) {
     insertion->row_at++;
     enum status status = exec_yield(insertion->execution);
-    if (status != STATUS_OK) return status;
-    if (dml_has_triggers(insertion->execution))
+    if (status != STATUS_OK || insertion->joins_hold) return status;
+    if (dml_is_holding(insertion->execution))
+        status = hold_row(insertion);
+    else if (dml_has_triggers(insertion->execution))
         status = send_row(insertion);
     else if (insertion->is_row_by_row || dml_batch_is_full(&insertion->batch))
         status = flush_part(insertion);
     else
         return STATUS_OK;
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     dml_batch_free_rows(&insertion->batch);
     /* Keep the temporary values if the statement has subqueries, because later rows still need
      * their results, which are in the same arena (DML-INSERT-6). */
@@ -589,6 +628,7 @@ static enum status insert_selected(struct insertion *insertion, uint64_t *found_
     struct stage *root;
     enum status status = stage_open(execution, query->root, &root);
     while (status == STATUS_OK && (status = stage_step(root, execution)) == STATUS_OK) {
+        if (insertion->row_at == 1) dml_hold_begin(execution);
         status = insert_selected_row(insertion, query);
         if (status == STATUS_OK) status = after_row(insertion);
         exec_free_temporaries(execution);
@@ -619,6 +659,16 @@ static bool is_upsert(const struct bound_insert *plan) {
     return plan->is_ignore && (!table_has_rings(table) || table_auto_increment_column(table) >= 0);
 }
 
+static void hold_open(struct insertion *insertion) {
+    const struct bound_insert *plan = insertion->plan;
+    const struct exec_context *context = insertion->execution->context;
+    if (plan->reads_target || plan->reads_source_columns || insertion->batch.is_one_change ||
+        insertion->group.index >= 0 || context->insert_id != 0)
+        return;
+    dml_hold_attach(&insertion->batch, insertion->is_upsert ? NULL : send_held);
+    if (plan->query == NULL) dml_hold_begin(insertion->execution);
+}
+
 static void insertion_open(struct insertion *insertion, struct execution *execution) {
     const struct bound_insert *plan = execution->context->plan->bound->insert;
     const struct table *table = plan->table->base;
@@ -635,6 +685,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         .on_null = dml_null_of(execution, plan->query != NULL ? 2 : plan->row_count),
         .counter.draw_size = 1,
         .is_upsert = is_upsert(plan),
+        .joins_hold = dml_is_holding(execution),
         .view = {.check = &plan->view_check,
                  .applies = execution->context->plan->view_applies,
                  .table = plan->table}};
@@ -650,7 +701,7 @@ static void insertion_open(struct insertion *insertion, struct execution *execut
         txn_begin_optimistic_locking(execution->context->txn);
     if (insertion->is_upsert) insertion_upsert_open(insertion);
     insertion->batch.context = insertion;
-    if (insertion->counter_column >= 0) insertion->batch.redraw = insertion_redraw;
+    insertion->batch.redraw = insertion_redraw;
     bool has_batches = plan->query != NULL || plan->row_count > 1;
     if (has_batches) {
         /* The encoded rows get their own arena, which is emptied after each batch is sent, so that
@@ -695,6 +746,7 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     insertion_open(&insertion, execution);
     enum status status = insertion_group_open(&insertion);
     if (status != STATUS_OK) return status;
+    if (insertion.plan->query != NULL || insertion.plan->row_count > 1) hold_open(&insertion);
     status = insertion.plan->query != NULL ? insert_selected(&insertion, &result->found_rows)
                                            : insert_listed(&insertion);
     /* If the last batch is the whole statement, its request may also carry the commit. */
@@ -703,8 +755,54 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
                     insertion.batch.count == insertion.row_at;
     if (status == STATUS_OK)
         status = flush_last(&insertion, is_whole ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    status = dml_hold_end(execution, status);
+    if (status == STATUS_OK && execution->context->hold != NULL)
+        status = insertion_raise_counter(&insertion); /* DML-INSERT-8 */
+    result->is_id_held =
+        status == STATUS_OK && insertion.joins_hold && insertion.batch.writes[0].needs_counter;
     result->has_used_insert_id =
         execution->context->insert_id != 0 && insertion.counter.drawn.next != 0;
     if (status == STATUS_OK) insertion_result(&insertion, result);
     return status;
+}
+
+/* ---- rows of a hold (HOLD-4) ---- */
+
+static enum status number_held_row(struct insertion *insertion, struct row_write write) {
+    enum status status = STATUS_OK;
+    if (insertion->counter_column >= 0 || insertion->row_id_column >= 0) {
+        const struct value *given = &insertion->values[MAX(insertion->counter_column, 0)];
+        status = insertion_decode(insertion, write.row);
+        if (status == STATUS_OK) status = insertion_fill_row_id(insertion);
+        if (status == STATUS_OK)
+            status = insertion_fill_counter(insertion, write.needs_counter ? NULL : given);
+        if (status == STATUS_OK) status = insertion_encode(insertion, &write.row);
+    }
+    if (status != STATUS_OK) return status;
+    dml_batch_add(&insertion->batch, &write);
+    exec_free_temporaries(insertion->execution);
+    return exec_yield(insertion->execution);
+}
+
+enum status dml_insert_held(struct execution *execution, const struct row_write *writes,
+                            uint64_t *last_id_out) {
+    struct bound_insert *plan = execution->context->plan->bound->insert;
+    const uint32_t count = plan->row_count;
+    struct insertion insertion;
+    insertion_open(&insertion, execution);
+    enum status status = insertion_group_open(&insertion);
+    for (uint32_t at = 0; at < count && status == STATUS_OK;) {
+        /* Each run of generated values is reserved as a VALUES list is, which leaves no gap. */
+        uint32_t end = at + 1;
+        while (end < count && writes[end].needs_counter == writes[at].needs_counter) end++;
+        plan->row_count = end - at;
+        for (; at < end && status == STATUS_OK; at++) {
+            status = number_held_row(&insertion, writes[at]);
+            if (status == STATUS_OK && dml_batch_is_full(&insertion.batch))
+                status = send_held(&insertion.batch);
+        }
+        if (writes[end - 1].needs_counter) *last_id_out = insertion.counter.last_value;
+    }
+    if (status == STATUS_OK) status = send_held(&insertion.batch);
+    return status == STATUS_OK ? insertion_raise_counter(&insertion) : status; /* DML-INSERT-8 */
 }

@@ -36,6 +36,11 @@ struct counter_group {
     uint64_t largest;  /* The value that was generated for that row, or else 0. */
 };
 
+/* The nested statements and the warnings of a statement so far. */
+struct program_marks {
+    uint64_t statements, warnings;
+};
+
 struct insertion {
     struct execution *execution;
     const struct bound_insert *plan;
@@ -48,6 +53,7 @@ struct insertion {
     uint64_t row_at;
     struct dml_batch batch;
     bool is_row_by_row;   /* Each row is written before the next one is computed. */
+    bool joins_hold;      /* The only row goes into the hold of a calling statement or procedure. */
     struct dml_view view; /* The view that the statement inserts through, if any. */
     /* These fields serve AUTO_INCREMENT and hidden row ids. */
     struct value counter_given;
@@ -78,6 +84,7 @@ struct insertion {
     /* The columns of the SELECT that ON DUPLICATE KEY UPDATE reads, saved for each row. NULL if
      * none are saved. */
     struct source_values *source;
+    struct program_marks marks; /* Their values when the current batch began. */
     /* Row counts. `touched` counts the rows that ON DUPLICATE KEY UPDATE found, changed or not. */
     uint64_t deleted, updated, touched;
 };

@@ -10,6 +10,7 @@ sources = files(
     'fill.c',
     'foreign_key_virtual.c',
     'group_counter.c',
+    'hold.c',
     'image.c',
     'insert.c',
     'local_time.c',

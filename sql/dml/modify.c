@@ -64,6 +64,7 @@ struct modification {
     uint64_t matched, changed;
     enum dml_null on_null;
     enum keeping keeping;
+    uint32_t held_count; /* The writes in the batch whose AFTER triggers have run under a hold. */
     struct slot_image source; /* A copy of the join's current row, from before any assignment. */
 };
 
@@ -289,7 +290,7 @@ static enum status send_each(struct modification *modification, struct dml_batch
     return status;
 }
 
-static enum status flush_target(struct modification *modification, uint32_t target) {
+static enum status raise_counter(struct modification *modification, uint32_t target) {
     struct dml_batch *batch = &modification->batches[target];
     uint64_t raise_to = modification->raises_to[target];
     struct exec_context *context = modification->execution->context;
@@ -298,6 +299,39 @@ static enum status flush_target(struct modification *modification, uint32_t targ
         status = cluster_sequence_raise(context->cluster, context->waiter, batch->table, raise_to);
     if (status != STATUS_OK) return exec_report_failure(modification->execution, status);
     modification->raises_to[target] = 0;
+    return STATUS_OK;
+}
+
+/* Sends the writes whose AFTER triggers have run under a hold. These triggers should not have run
+ * if IGNORE skips a write. */
+static enum status send_held(struct dml_batch *batch) {
+    struct modification *modification = batch->context;
+    if (modification->keeping != KEEP_BATCH) return STATUS_OK;
+    const uint64_t ignored = batch->ignored;
+    const enum status status = dml_batch_send(batch, WRITE_PART);
+    modification->held_count = 0;
+    if (status != STATUS_OK) return status;
+    return batch->ignored == ignored ? raise_counter(modification, 0)
+                                     : dml_hold_fail(batch->execution->context->hold);
+}
+
+/* Goes on as if the current row had been written. */
+static enum status hold_row(struct modification *modification, struct dml_batch *batch) {
+    enum status status = STATUS_OK;
+    if (modification->held_count < batch->count)
+        status =
+            dml_fire_write(modification->execution, modification->plan->bound->targets[0].table,
+                           AST_AFTER, &batch->writes[modification->held_count++]);
+    if (status == STATUS_OK && dml_batch_is_full(batch)) status = send_held(batch);
+    if (batch->count == 0) dml_batch_free_rows(batch);
+    return status;
+}
+
+static enum status flush_target(struct modification *modification, uint32_t target) {
+    struct dml_batch *batch = &modification->batches[target];
+    if (modification->held_count > 0) return send_held(batch);
+    enum status status = raise_counter(modification, target);
+    if (status != STATUS_OK) return status;
     bool is_each = modification->plan->bound->is_ignore && batch->count > 1 &&
                    dml_has_triggers(modification->execution) && !dml_batch_is_inseparable(batch);
     status = is_each ? send_each(modification, batch) : send_and_fire(modification, batch);
@@ -310,6 +344,7 @@ static enum status after_target(struct modification *modification, uint32_t targ
     struct dml_batch *batch = &modification->batches[first_alias];
     switch (modification->keeping) {
     case KEEP_BATCH:
+        if (dml_is_holding(batch->execution)) return hold_row(modification, batch);
         if (!dml_batch_is_full(batch) && !dml_target_is_observed(batch->execution))
             return STATUS_OK;
         return flush_target(modification, first_alias);
@@ -401,6 +436,7 @@ static enum status targets_open(struct modification *modification) {
     }
     modification->values = arena_array(execution->arena, struct value, width);
     if (bound->source->table_count > 1) join_open(modification);
+    if (count == 1) dml_hold_attach(modification->batches, send_held);
     return status;
 }
 
@@ -452,11 +488,12 @@ static enum status modify_rows(struct modification *modification) {
     enum status status = targets_open(modification);
     if (status == STATUS_OK) status = stage_open(execution, modification->plan->source, &root);
     while (status == STATUS_OK && (status = stage_step(root, execution)) == STATUS_OK) {
+        if (modification->matched == 1) dml_hold_begin(execution);
         status = modify_row(modification);
         if (status == STATUS_OK) status = exec_yield(execution);
         exec_free_temporaries(execution);
     }
-    return status == STATUS_END ? flush_all(modification) : status;
+    return dml_hold_end(execution, status == STATUS_END ? flush_all(modification) : status);
 }
 
 /* ---- the statement ---- */

@@ -6,6 +6,7 @@
 #include "cluster/write.h"
 #include "row/type/temporal.h"
 #include "sql/dml/dml.h"
+#include "sql/dml/hold.h"
 #include "sql/exec/spill.h"
 
 struct bind_input;
@@ -173,12 +174,13 @@ struct value dml_array_for_message(struct execution *execution, const struct txn
 
 /* ---- triggers (dml/trigger.c) ---- */
 
-/* Returns whether the statement may fire triggers. Its rows are then written one by one. */
+/* Returns whether the statement may fire triggers. */
 static inline bool dml_has_triggers(const struct execution *execution) {
     return execution->context->fire != NULL;
 }
 /* Returns whether a trigger or a stored function may read the target. It must find the statement's
- * earlier rows there, so each row is written before the next one is computed. */
+ * earlier rows there, so each row is written before the next one is computed, unless a hold is on.
+ */
 static inline bool dml_target_is_observed(const struct execution *execution) {
     return dml_has_triggers(execution) || execution->context->plan->bound->has_table_routine;
 }
@@ -284,6 +286,25 @@ void dml_duplicate_warn(struct execution *execution, const struct txn_error *err
  * the message. */
 MUST_USE enum status dml_duplicate_error(struct execution *execution, const struct txn_error *error,
                                          struct slice shown);
+
+/* ---- writes that are held back while stored programs run (dml/hold.c) ---- */
+
+/* Makes the batch that of the statement's hold, if it has one and the table allows it. */
+void dml_hold_attach(struct dml_batch *batch, enum status (*send)(struct dml_batch *batch));
+/* Begins to hold writes, if a batch is attached. A statement of one row would gain nothing. */
+void dml_hold_begin(struct execution *execution);
+static inline bool dml_is_holding(const struct execution *execution) {
+    return execution->context->hold != NULL && execution->context->hold->state == HOLD_ON;
+}
+/* Copies the only row of a program's INSERT into the hold. */
+MUST_USE enum status dml_hold_add(struct dml_hold *hold, const struct dml_batch *batch);
+/* Makes the owner repeat its work row by row. Returns a status to pass up, and reports no error. */
+MUST_USE enum status dml_hold_fail(struct dml_hold *hold);
+/* Ends a statement that has run with `status`, and sends the rows that its programs have left. */
+MUST_USE enum status dml_hold_end(struct execution *execution, enum status status);
+/* Inserts held rows, as many as the plan says. Sets *last_id_out to the last generated value. */
+MUST_USE enum status dml_insert_held(struct execution *execution, const struct row_write *writes,
+                                     uint64_t *last_id_out);
 
 /* ---- tables that are being rebuilt online (dml/mirror.c) ---- */
 

@@ -5,9 +5,9 @@
  *   DELETE                       --BEFORE-->                            deleted --AFTER-->
  *
  * REPLACE also fires the DELETE triggers for each row that it removes. ON DUPLICATE KEY UPDATE
- * fires BEFORE INSERT and then the UPDATE triggers. A statement with triggers writes each row
- * before it computes the next, and is never pushed down to the shards. Foreign key actions fire no
- * triggers, as in InnoDB.
+ * fires BEFORE INSERT and then the UPDATE triggers. A statement with triggers is never pushed
+ * down to the shards, and writes each row before it computes the next unless it has a hold
+ * (hold.h). Foreign key actions fire no triggers, as in InnoDB.
  */
 #include "sql/dml/private.h"
 

@@ -16,6 +16,7 @@ struct access_observation;
 struct cluster;
 struct eval_context;
 struct dml_fill;
+struct dml_hold;
 struct exec_copy;
 struct plan;
 struct plan_node;
@@ -87,6 +88,8 @@ struct exec_context {
     struct txn *txn;
     struct exec_copy *copy; /* the writer of an ALTER TABLE that copies rows; otherwise NULL */
     struct dml_fill *fill;  /* the writer of a CREATE TABLE .. SELECT, or NULL (sql/dml/fill.h) */
+    /* The hold that the statement owns, or to which it adds its row, or NULL (sql/dml/hold.h). */
+    struct dml_hold *hold;
     struct cluster *cluster;
     const struct schema *schema; /* the schema version that the plan was made for */
     struct waiter *waiter;
@@ -147,6 +150,7 @@ struct exec_result {
     uint64_t last_insert_id; /* the insert id that the OK packet reports */
     uint64_t generated_id;   /* the first generated id, for LAST_INSERT_ID(); 0 if none */
     uint8_t has_rows;        /* a result set was started, which the session must end */
+    bool is_id_held;         /* the row waits in a hold for its generated id (HOLD-4) */
     bool has_used_insert_id; /* a row has taken the value of SET insert_id */
     uint64_t rows_sent;
     struct slice info; /* the OK packet's text, such as "Records: 3 Duplicates: 0 Warnings: 0" */

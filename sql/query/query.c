@@ -15,11 +15,13 @@
  *   (SQL-QUERY-5) A statement that locks rows in batches restarts, and then locks row by row, if it
  *       meets another transaction's lock (X16). It also restarts if it fails at a row and its
  *       transaction continues, because InnoDB keeps the locks up to the failing row and no later
- *       ones.
+ *       ones, and if its hold fails (HOLD-2).
  */
 #include "sql/query/private.h"
 
 #include "binlog/format/session_state.h"
+#include "cluster/binlog/client.h"
+#include "cluster/counters.h"
 #include "cluster/statistics.h"
 #include "cluster/txn_options.h"
 #include "sql/catalog/catalog.h"
@@ -28,6 +30,7 @@
 #include "sql/dml/copy.h"
 #include "sql/dml/dml.h"
 #include "sql/dml/fill.h"
+#include "sql/dml/hold.h"
 #include "sql/dml/replay.h"
 #include "sql/dml/stored_rows.h"
 #include "sql/dml/undo.h"
@@ -57,6 +60,7 @@ struct attempt {
      * it meets another transaction's lock (SQL-QUERY-5). */
     bool may_restart;
     struct exec_budget *budget; /* NULL unless the statement may get another plan (replan.c) */
+    struct dml_hold *hold;      /* As in struct exec_context. */
 };
 
 /* The state that lasts across all attempts of a statement. */
@@ -114,6 +118,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .txn = session->transaction->txn,
         .copy = session->frame->copy,
         .fill = session->frame->fill,
+        .hold = attempt->hold,
         .cluster = session_cluster(session),
         .schema = session->schema,
         .waiter = session->waiter,
@@ -175,8 +180,10 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
     struct frame *frame = attempt->session->frame;
     uint64_t generated_id = attempt->result.generated_id;
     bool is_insert = bound->kind == BOUND_INSERT;
-    if (generated_id != 0) {
-        if (!bound->insert->hides_auto_increment) frame->recall->last_insert_id = generated_id;
+    if (generated_id != 0 || attempt->result.is_id_held) {
+        if (bound->insert->hides_auto_increment) return;
+        frame->recall->last_insert_id = generated_id;
+        frame->recall->is_id_held = attempt->result.is_id_held;
     } else if (eval->has_last_insert_id_set) {
         frame->recall->last_insert_id = eval->last_insert_id_set;
         bool is_update = bound->kind == BOUND_MODIFY && !bound->modify->is_delete;
@@ -259,6 +266,8 @@ static enum status attempt_exec(struct attempt *attempt) {
         status = dml_undo(&context, attempt->query->undo);
     } else if (attempt->query->purge != NULL) {
         status = purge_execute(session, &context, attempt->query->purge);
+    } else if (attempt->hold != NULL && attempt->hold->is_due) {
+        status = dml_hold_send_rows(attempt->hold, &context);
     } else {
         status = dml_statement(&context, &attempt->result);
     }
@@ -355,9 +364,28 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
     const struct session *session = attempt->session;
     const struct transaction *transaction = session->transaction;
     if (txn_is_over(transaction->txn) || session->waiter->cancel != CANCEL_NOT) return false;
-    if (txn_has_conflict(transaction->txn)) return true;
+    if (session_must_restart(session)) return true;
     return txn_is_optimistic(transaction->txn) && !transaction->is_autocommit &&
            status != STATUS_OK && is_failure_of_row(cause_of(session, status));
+}
+
+/* Runs a statement whose triggers or stored functions may let it hold its writes back. */
+static enum status attempt_exec_holding(struct attempt *attempt, struct retry_state *retry) {
+    struct session *session = attempt->session;
+    struct dml_hold *outer = session->hold;
+    session->hold = attempt->hold = arena_new(session->frame->arena, struct dml_hold);
+    const enum status status = attempt_exec(attempt);
+    retry->is_restart = must_restart(attempt, status);
+    session->hold = outer;
+    return status;
+}
+
+/* A repetition that fails at an early row would leave a gap for the values of the later ones. */
+static void give_back_ids(struct session *session, struct id_memo *memo) {
+    for (struct id_range *range = memo->ranges + memo->count; range-- > memo->ranges;)
+        if (cluster_sequence_give_back(session_cluster(session), range->table_id, range->next,
+                                       range->end))
+            range->next = range->end;
 }
 
 /* Runs a statement that locks rows in batches, and so in another order than InnoDB does. If it
@@ -368,10 +396,18 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
     if (retry->id_memo == NULL) retry->id_memo = arena_new(session->frame->arena, struct id_memo);
     attempt->may_restart = !retry->id_memo->is_replayed;
     transaction_order_locks(session, retry->id_memo);
-    enum status status = attempt_exec(attempt);
-    retry->is_restart = must_restart(attempt, status);
+    const struct bound_statement *bound = attempt->entry->bound;
+    const bool may_hold = attempt->may_restart && bound->kind != BOUND_QUERY &&
+                          (bound->has_triggers || bound->has_table_routine) &&
+                          session->frame->fill == NULL && attempt->hold == NULL;
+    const enum status status =
+        may_hold ? attempt_exec_holding(attempt, retry) : attempt_exec(attempt);
+    if (!may_hold) retry->is_restart = attempt->may_restart && must_restart(attempt, status);
     if (!retry->is_restart) return status;
-    txn_take_back_statement(session->transaction->txn);
+    struct txn *txn = session->transaction->txn;
+    if (txn_is_optimistic(txn) || txn_has_conflict(txn)) txn_take_back_statement(txn);
+    if (attempt->hold != NULL) give_back_ids(session, retry->id_memo);
+    if (session->frame->rewind_table != NULL) session->frame->rewind_table(session->frame->table);
     retry->id_memo->is_replayed = true;
     return STATUS_LOCK_TIMEOUT;
 }
@@ -390,14 +426,48 @@ static enum status attempt_exec_budgeted(struct attempt *attempt) {
     }
 }
 
+/* Decides whether the row of a program's statement joins the session's hold. Otherwise it sends the
+ * held writes if the statement could see that they are missing (HOLD-1). */
+static enum status attempt_meet_hold(struct attempt *attempt) {
+    struct session *session = attempt->session;
+    const struct bound_statement *bound = attempt->entry->bound;
+    const struct settings *settings = session->settings;
+    struct dml_hold *hold = session->hold;
+    if (hold == NULL || hold->state == HOLD_OFF) return STATUS_OK;
+    if (hold->state == HOLD_ON)
+        hold->statement_count += bound->access_count + bound->temporary_count > 0;
+    const struct table *joins = hold->state == HOLD_ON && hold->depth == 0 && dml_hold_suits(bound)
+                                    ? bound->insert->table->base
+                                    : NULL;
+    /* The rows are sent with default settings, which the binlog records for expressions (S4b). */
+    if (joins != NULL &&
+        (session->frame->recall->insert_id_next != 0 || settings->auto_increment_increment != 1 ||
+         (!settings->checks_foreign_keys && joins->definition->foreign_key_count > 0) ||
+         (table_has_expressions(joins->definition) &&
+          cluster_binlog(session_cluster(session)) != NULL)))
+        joins = NULL;
+    /* A procedure cannot take back a statement, or the locks of its subqueries. */
+    const bool is_of_procedure = !session->transaction->is_running;
+    if (is_of_procedure ? joins == NULL || bound->insert->subquery_count > 0
+                        : dml_hold_is_seen_by(hold, bound, joins))
+        return session_stop_holding(session);
+    if (joins == NULL) return STATUS_OK;
+    attempt->hold = hold;
+    const enum status status = is_of_procedure ? STATUS_OK : dml_hold_make_room(hold);
+    return status == STATUS_OK ? status : diagnostics_status(session->frame->diagnostics, status);
+}
+
 static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
+    if (attempt->hold != NULL)
+        return attempt->hold->is_due ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
     if (attempt->entry->plan->estimate.has_budget &&
         !txn_reads_lock(attempt->session->transaction->txn))
         return attempt_exec_budgeted(attempt);
-    bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
-                      attempt->query->replay == NULL && attempt->query->purge == NULL &&
-                      attempt->query->stored == NULL && attempt->query->undo == NULL &&
-                      !runs_once(attempt->session->frame);
+    bool is_ordered =
+        attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
+        attempt->query->replay == NULL && attempt->query->purge == NULL &&
+        attempt->query->stored == NULL && attempt->query->undo == NULL &&
+        (!runs_once(attempt->session->frame) || attempt->session->frame->rewind_table != NULL);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
@@ -429,6 +499,10 @@ static enum status query_attempt(struct session *session, const struct query *qu
     if (retry->attempts == 1) status = count_query(session, query, entry);
     attempt.entry = session->frame->entry = entry;
     const struct bound_statement *bound = entry->bound;
+    if (session->hold != NULL && session->hold->is_due)
+        attempt.hold = session->hold;
+    else if (status == STATUS_OK)
+        status = attempt_meet_hold(&attempt);
     if (status == STATUS_OK) status = transaction_begin_statement(session, use_of(query, bound));
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
@@ -479,7 +553,7 @@ static bool has_locks(const struct session *session) {
 
 static bool may_repeat(const struct session *session, enum status status,
                        const struct retry_state *retry) {
-    if (runs_once(session->frame) || session->must_close ||
+    if (runs_once(session->frame) || session->must_close || session_must_restart(session) ||
         !transaction_may_repeat(session, status))
         return false; /* A retry would not be safe (SQL-QUERY-2). */
     if (status != STATUS_OLD_SCHEMA) return retry->attempts < ATTEMPTS_MAX;
@@ -548,6 +622,7 @@ static enum status query_run_nested(struct session *session, const struct query 
     attempt.entry = session->frame->entry = entry;
     status = count_query(session, query, entry);
     if (status == STATUS_OK) status = check_not_used_by_caller(session, entry->bound);
+    if (status == STATUS_OK) status = attempt_meet_hold(&attempt);
     if (status == STATUS_OK)
         status = transaction_enter_statement(session, use_of(query, entry->bound), &outer);
     if (status == STATUS_OK) {
@@ -557,8 +632,10 @@ static enum status query_run_nested(struct session *session, const struct query 
         enum statement_reads outermost = session->transaction->outermost_reads;
         bool is_weaker = outermost == READS_SNAPSHOT || reads == READS_LOCKED;
         txn_set_reads(session->transaction->txn, is_weaker ? outermost : reads);
-        status =
-            transaction_leave_statement(session, &outer, cause_of(session, attempt_exec(&attempt)));
+        if (session->hold != NULL) session->hold->depth++;
+        status = cause_of(session, attempt_exec(&attempt));
+        if (session->hold != NULL) session->hold->depth--;
+        status = transaction_leave_statement(session, &outer, status);
     }
     session->frame->entry = NULL;
     plan_cache_release(session->server->plans, entry);

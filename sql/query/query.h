@@ -30,7 +30,8 @@ struct query {
     /* The SQL text with its literals replaced by placeholders, which begins the plan cache key. If
      * it is empty, the plan is not cached. */
     struct slice key;
-    struct plan_memo *memo; /* The plan that a prepared statement has found last, or NULL. */
+    struct plan_memo *memo;      /* The plan that a prepared statement has found last, or NULL. */
+    struct expr_memo *expr_memo; /* For a program's expression that needs no plan, or NULL. */
     const struct ast_statement *ast; /* If it is NULL, `text` is parsed with `parse_mode`. */
     uint32_t parse_mode;
     /* The values of the `?` parameters and of the literals that normalising took out of the text.
@@ -107,6 +108,9 @@ MUST_USE enum status query_record_query(struct session *session, const struct qu
                                         struct recorder *recorder);
 /* Fills a context for evaluating expressions with the session's settings and callbacks. */
 void query_context(struct session *session, struct arena *arena, struct eval_context *context);
+/* Leaves out context->facts, which cost most and which only functions such as USER() read. */
+void query_context_without_facts(struct session *session, struct arena *arena,
+                                 struct eval_context *context);
 /* Returns whether the expression must be evaluated as a query, because it contains a subquery or
  * calls a stored function. */
 bool query_is_needed(const struct ast_expr *expr);
@@ -116,6 +120,17 @@ MUST_USE enum status query_eval(struct session *session, const struct ast_expr *
 /* Works like query_eval, but in strict mode a failed conversion is an error. */
 MUST_USE enum status query_eval_strict(struct session *session, const struct ast_expr *ast,
                                        struct value *value_out);
+/* The bound forms of an expression of a stored program, one for each combination of the kinds of
+ * its parameters' values. */
+struct expr_memo {
+    struct arena *arena; /* The forms are allocated here. */
+    struct expr_form *forms;
+    uint32_t count;
+};
+/* Works like query_eval, or like query_eval_strict if query->is_strict is set. The expression needs
+ * no plan, and is bound only if query->expr_memo has no form that suits. */
+MUST_USE enum status query_eval_again(struct session *session, const struct ast_expr *ast,
+                                      const struct query *query, struct value *value_out);
 /* Puts the error of a failed parse_statement into the diagnostics, with passwords redacted. */
 MUST_USE enum status query_parse_error(struct session *session, enum status status,
                                        const struct parse_error *error);

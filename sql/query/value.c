@@ -7,6 +7,7 @@
 #include "sql/query/private.h"
 
 #include "base/version.h"
+#include "cluster/cluster.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/monitor/threads.h"
@@ -75,7 +76,8 @@ static enum status call_waiting(void *session, const struct waiting_call *call, 
     return status == STATUS_OK ? named_lock_call(session, call, out) : status;
 }
 
-void query_context(struct session *session, struct arena *arena, struct eval_context *context) {
+void query_context_without_facts(struct session *session, struct arena *arena,
+                                 struct eval_context *context) {
     const struct settings *settings = session->settings;
     *context = (struct eval_context){
         .arena = arena,
@@ -97,7 +99,6 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .rand_seeds = session->frame->recall->rand_seeds,
         .uuid_short_last = &session->server->uuid_short_last,
         .diagnostics = session->frame->diagnostics,
-        .facts = facts_of(session, arena),
         .group_concat_bytes_max = settings->group_concat_bytes_max,
         .packet_bytes_max = settings->packet_bytes_max,
         .session = session,
@@ -109,6 +110,11 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .find_zone = find_zone,
         .spatial_engine = session->server->options.spatial_engine,
     };
+}
+
+void query_context(struct session *session, struct arena *arena, struct eval_context *context) {
+    query_context_without_facts(session, arena, context);
+    context->facts = facts_of(session, arena);
 }
 
 uint64_t *query_rand_states(struct arena *arena, uint32_t count) {
@@ -158,42 +164,143 @@ static enum status eval_query(struct session *session, const struct ast_expr *as
     return STATUS_OK;
 }
 
-static enum status eval(struct session *session, const struct ast_expr *ast,
-                        enum strictness strictness, struct value *value_out) {
-    if (query_is_needed(ast)) return eval_query(session, ast, strictness, value_out);
-    struct arena *arena = session->frame->arena;
-    struct catalog catalog;
-    struct eval_context context;
+/* ---- expressions without a plan ---- */
+
+#define FORMS_MAX 8
+/* A form is bound without yielding, so it must be small. The second limit is for a program. */
+#define FORM_BYTES_MAX  (64 * KIB)
+#define FORMS_BYTES_MAX (4 * MIB)
+
+/* A bound expression, and all that its binding has depended on, as in QUERY-ENTRY-1. */
+struct expr_form {
+    struct expr_form *next;
     struct expr *expr;
     uint32_t rand_state_count;
+    bool needs_no_facts;
+    uint64_t sql_mode, settings;
+    uint32_t *kinds; /* The result of kind_of for each parameter. */
+};
+
+static uint32_t kind_of(const struct value *value) {
+    return value->kind == VALUE_STRING ? (uint32_t)value->collation << 8 | VALUE_STRING
+                                       : value->kind;
+}
+
+static uint64_t settings_of(const struct session *session) {
+    return (uint64_t)cluster_format_level(session_cluster(session)) << 32 |
+           (uint64_t)session->settings->connection_collation << 8 |
+           session->settings->division_scale;
+}
+
+static const struct expr_form *form_find(const struct session *session,
+                                         const struct expr_memo *memo) {
+    const struct frame *frame = session->frame;
+    const uint64_t settings = settings_of(session);
+    for (const struct expr_form *form = memo->forms; form != NULL; form = form->next) {
+        uint32_t at = 0;
+        while (at < frame->parameter_count && form->kinds[at] == kind_of(&frame->parameters[at]))
+            at++;
+        if (at == frame->parameter_count && form->settings == settings &&
+            form->sql_mode == session->settings->sql_mode)
+            return form;
+    }
+    return NULL;
+}
+
+static bool may_read_facts(const struct expr *expr) {
+    const uint32_t reads = FUNCTION_READS_SESSION | FUNCTION_WAITS;
+    bool may_read = expr->kind == EXPR_CALL && (expr->function->flags & reads) != 0;
+    for (uint32_t i = 0; i < expr->arg_count && !may_read; i++)
+        may_read = may_read_facts(expr->args[i]);
+    return may_read;
+}
+
+/* Binds the expression once more, in the memory that all sessions share. */
+static void form_keep(struct session *session, struct bind_input input, const struct ast_expr *ast,
+                      struct expr_memo *memo) {
+    struct expr_form *form = arena_new(memo->arena, struct expr_form);
+    input.arena = memo->arena;
+    input.waiter = NULL;
+    memo->count++;
+    if (bind_expression(&input, ast, &form->expr, &form->rand_state_count) != STATUS_OK) return;
+    form->needs_no_facts = !may_read_facts(form->expr);
+    form->sql_mode = session->settings->sql_mode;
+    form->settings = settings_of(session);
+    form->kinds = arena_array(memo->arena, uint32_t, input.parameter_count + 1);
+    for (uint32_t i = 0; i < input.parameter_count; i++)
+        form->kinds[i] = kind_of(&input.parameters[i]);
+    form->next = memo->forms;
+    memo->forms = form;
+}
+
+/* Binds the expression in the frame's arena. `memo` may be NULL. It keeps no form that depends on
+ * a variable or has raised a warning, as in QUERY-ENTRY-2. */
+static enum status form_bind(struct session *session, const struct ast_expr *ast,
+                             struct expr_memo *memo, struct expr_form *out) {
+    struct arena *arena = session->frame->arena;
+    const size_t used_bytes = arena->used_bytes;
+    const uint32_t warning_count = session->frame->diagnostics->warning_count;
+    struct catalog catalog;
     const struct query none = {.parameters = session->frame->parameters,
                                .parameter_count = session->frame->parameter_count,
                                .parameter_types = session->frame->parameter_types};
     catalog_open(&catalog, session);
     struct bind_input input = query_bind_input(&none, arena, &catalog);
-    enum status status = bind_expression(&input, ast, &expr, &rand_state_count);
-    if (status != STATUS_OK) return status;
-    query_context(session, arena, &context);
+    const enum status status = bind_expression(&input, ast, &out->expr, &out->rand_state_count);
+    if (status == STATUS_OK && memo != NULL && memo->count < FORMS_MAX &&
+        memo->arena->used_bytes < FORMS_BYTES_MAX &&
+        arena->used_bytes <= used_bytes + FORM_BYTES_MAX && !catalog.depends_on_variables &&
+        session->frame->diagnostics->warning_count == warning_count)
+        form_keep(session, input, ast, memo);
+    return status;
+}
+
+static enum status eval_form(struct session *session, const struct expr_form *form,
+                             enum strictness strictness, struct value *value_out) {
+    struct arena *arena = session->frame->arena;
+    struct eval_context context;
+    query_context_without_facts(session, arena, &context);
+    if (!form->needs_no_facts) context.facts = facts_of(session, arena);
     if (strictness == ALWAYS_WARN) context.mode &= ~(uint32_t)EVAL_STRICT;
-    context.rand_states = query_rand_states(arena, rand_state_count);
+    context.rand_states = query_rand_states(arena, form->rand_state_count);
     context.parameters = session->frame->parameters;
     context.parameter_count = session->frame->parameter_count;
-    status = expr_eval_named(expr, &context, value_out);
+    const enum status status = expr_eval_named(form->expr, &context, value_out);
     if (context.has_last_insert_id_set)
         session->frame->recall->last_insert_id = context.last_insert_id_set;
     if (status != STATUS_OK || !arena_over_budget(arena)) return status;
     return diagnostics_over_budget(session->frame->diagnostics);
 }
 
+static enum status eval(struct session *session, const struct ast_expr *ast, struct expr_memo *memo,
+                        enum strictness strictness, struct value *value_out) {
+    const struct diagnostics *diagnostics = session->frame->diagnostics;
+    const uint32_t error_count = diagnostics->error_count;
+    const struct expr_form *form = memo != NULL ? form_find(session, memo) : NULL;
+    struct expr_form bound = {0};
+    enum status status;
+    if (form != NULL)
+        status = eval_form(session, form, strictness, value_out);
+    else if (query_is_needed(ast))
+        status = eval_query(session, ast, strictness, value_out);
+    else if ((status = form_bind(session, ast, memo, &bound)) == STATUS_OK)
+        status = eval_form(session, &bound, strictness, value_out);
+    const bool has_failed = strictness == FOLLOW_SQL_MODE && diagnostics->error_count > error_count;
+    return status == STATUS_OK && has_failed ? STATUS_INVALID : status;
+}
+
 enum status query_eval(struct session *session, const struct ast_expr *ast,
                        struct value *value_out) {
-    return eval(session, ast, ALWAYS_WARN, value_out);
+    return eval(session, ast, NULL, ALWAYS_WARN, value_out);
+}
+
+enum status query_eval_again(struct session *session, const struct ast_expr *ast,
+                             const struct query *query, struct value *value_out) {
+    return eval(session, ast, query->expr_memo, query->is_strict ? FOLLOW_SQL_MODE : ALWAYS_WARN,
+                value_out);
 }
 
 enum status query_eval_strict(struct session *session, const struct ast_expr *ast,
                               struct value *value_out) {
-    const struct diagnostics *diagnostics = session->frame->diagnostics;
-    const uint32_t error_count = diagnostics->error_count;
-    enum status status = eval(session, ast, FOLLOW_SQL_MODE, value_out);
-    return status == STATUS_OK && diagnostics->error_count > error_count ? STATUS_INVALID : status;
+    return eval(session, ast, NULL, FOLLOW_SQL_MODE, value_out);
 }

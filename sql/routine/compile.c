@@ -13,7 +13,8 @@
  *       eviction.
  *
  * A program's SQL text and parse trees live in its own arena. The plans of its statements are in
- * the daemon's plan cache, keyed by their text, and do not point into the program.
+ * the daemon's plan cache, keyed by their text, and do not point into the program. An expression
+ * without a plan is bound when it first runs, and its bound form joins the program's arena.
  */
 #include "base/slice_map.h"
 #include "cluster/cluster.h"
@@ -21,6 +22,7 @@
 #include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/routine/private.h"
+#include "sql/session/plan_cache.h"
 
 #define CACHE_BYTES_MAX (64 * MIB)
 
@@ -125,6 +127,10 @@ struct compiled_routine *routine_acquire_cached(struct session *session, struct 
 
 void routine_release(struct session *session, struct compiled_routine *routine) {
     CHECK(routine->use_count > 0);
+    if (routine->is_kept) { /* The run may have bound further expressions. */
+        session->server->routines->bytes += routine->arena.used_bytes - routine->cached_bytes;
+        routine->cached_bytes = routine->arena.used_bytes;
+    }
     if (--routine->use_count == 0 && !routine->is_kept)
         routine_free(session->server->routines, routine);
 }
@@ -223,9 +229,13 @@ static void compile_queries(struct session *session, struct compiled_routine *ro
     const struct ast_routine *ast = routine->ast;
     uint32_t count = ast->steps.count + ast->cursors.count;
     routine->queries = arena_array(&routine->arena, struct query, count + 1);
-    for (uint32_t i = 0; i < ast->steps.count; i++)
-        routine->queries[i] =
-            routine_query(session, &ast->steps.items[i].fragment, &routine->arena);
+    for (uint32_t i = 0; i < ast->steps.count; i++) {
+        struct query *query = &routine->queries[i];
+        *query = routine_query(session, &ast->steps.items[i].fragment, &routine->arena);
+        query->memo = arena_new(&routine->arena, struct plan_memo);
+        query->expr_memo = arena_new(&routine->arena, struct expr_memo);
+        query->expr_memo->arena = &routine->arena;
+    }
     for (uint32_t i = 0; i < ast->cursors.count; i++)
         routine->queries[ast->steps.count + i] =
             routine_query(session, &ast->cursors.items[i].query, &routine->arena);
@@ -243,10 +253,20 @@ static enum status parse(struct session *session, struct compiled_routine *routi
     return STATUS_OK;
 }
 
+static bool mentions(struct slice text, struct slice word) {
+    for (size_t i = 0; i + word.size <= text.size; i++)
+        if ((text.data[i] | 0x20) == word.data[0] &&
+            slice_equal_nocase(slice_part(text, i, i + word.size), word))
+            return true;
+    return false;
+}
+
 static enum status compile(struct session *session, struct compiled_routine *routine) {
     struct reader reader = reader_of(routine->bytes);
     bool is_whole = routine_decode(&reader, &routine->arena, &routine->stored);
     CHECK(is_whole); /* The caller has already decoded the same bytes. */
+    routine->reads_insert_id = mentions(routine->stored.body, SLICE_LITERAL("last_insert_id")) ||
+                               mentions(routine->stored.body, SLICE_LITERAL("identity"));
     enum status status = parse(session, routine);
     if (status == STATUS_OK) status = compile_variables(session, routine);
     if (status == STATUS_OK) compile_queries(session, routine);

@@ -6,6 +6,7 @@ sources = files(
     'enter.c',
     'event.c',
     'function.c',
+    'insert_loop.c',
     'rights.c',
     'rows.c',
     'run.c',

@@ -9,7 +9,7 @@
 #include "sql/routine/routine.h"
 
 /* A compiled stored program. All sessions of a SQL daemon share it, so running it changes only the
- * cache's bookkeeping, such as use_count. */
+ * cache's bookkeeping, such as use_count, and the memos of its queries. */
 struct compiled_routine {
     struct arena arena; /* Holds this struct and everything that it points to. */
     struct list_link link;
@@ -19,6 +19,7 @@ struct compiled_routine {
     uint32_t schema_version;
     uint32_t use_count;
     uint8_t is_kept;
+    bool reads_insert_id;  /* The body may read the value of LAST_INSERT_ID(). */
     uint64_t cached_bytes; /* The bytes that are charged to the cache until the program is freed. */
     struct stored_routine stored;
     struct slice database;
@@ -147,6 +148,9 @@ struct routine_run {
     struct answer answer;
     /* The indexes of the current step (instruction) of the program, and of the one to run next. */
     uint32_t at, next;
+    /* 1 + the index of the latest step that did more than compute local variables, or 0. */
+    uint32_t statement_at;
+    struct insert_loop *insert_loop; /* NULL until the program repeats an INSERT. */
     uint32_t conditions_before; /* How many conditions in `diagnostics` come from earlier steps. */
     /* The program runs inside another statement. It is a function or a trigger, or was called by
      * one. */
@@ -194,6 +198,13 @@ void routine_clear_diagnostics(struct routine_run *run);
 static inline const struct ast_step *routine_step_now(const struct routine_run *run) {
     return &run->ast->steps.items[run->at];
 }
+
+/* ---- insert_loop.c ---- */
+
+/* These enclose each step, and send the held rows when that is due. They return END if the run must
+ * go on at run->next instead, and otherwise the status of the step at run->at. */
+MUST_USE enum status insert_loop_before_step(struct routine_run *run);
+MUST_USE enum status insert_loop_after_step(struct routine_run *run, enum status status);
 
 /* ---- rights.c ---- */
 

@@ -33,7 +33,7 @@ static enum status convert(struct session *session, const struct column_definiti
                            const struct routine_settings *caller, struct value *value_io) {
     struct eval_context context;
     if (column->type.kind == COLUMN_NULL) return STATUS_OK;
-    query_context(session, session->frame->arena, &context);
+    query_context_without_facts(session, session->frame->arena, &context);
     if (caller != NULL) {
         context.mode = caller->eval_mode;
         context.temporal_flags = caller->temporal_flags;
@@ -200,8 +200,7 @@ enum status routine_eval(struct routine_run *run, const struct ast_fragment *fra
     bound.is_expression = 1;
     bound.is_strict = is_step_strict(run);
     if (bound.text.size > 0) return eval_query(run, &bound, out);
-    if (bound.is_strict) return query_eval_strict(run->session, fragment->expr, out);
-    return query_eval(run->session, fragment->expr, out);
+    return query_eval_again(run->session, fragment->expr, &bound, out);
 }
 
 /* ---- statements ---- */
@@ -352,17 +351,11 @@ static enum status run_step(struct routine_run *run) {
     UNREACHABLE();
 }
 
-/* Counts a step as work, and fails if the session was killed (ROUTINE-RUN-2). */
-static enum status maybe_yield(struct routine_run *run) {
-    struct waiter *waiter = run->session->waiter;
-    waiter_count(waiter, STEP_WORK);
-    if (!waiter_must_stop(waiter)) return STATUS_OK;
-    return diagnostics_status(&run->diagnostics, STATUS_CANCELLED);
-}
-
 enum status routine_steps(struct routine_run *run) {
     struct arena *arena = run->session->frame->arena;
     enum status admitted = routine_check_rights(run);
+    if (admitted == STATUS_OK && run->routine->reads_insert_id)
+        admitted = session_stop_holding(run->session); /* HOLD-1 */
     if (admitted != STATUS_OK) return admitted;
     /* Nested stored programs recurse on the fiber's stack, so fail before it overflows (STACK-1).
      */
@@ -372,14 +365,19 @@ enum status routine_steps(struct routine_run *run) {
         run->conditions_before = run->diagnostics.count;
         run->next = run->at + 1;
         const bool had_error = run->diagnostics.error.number != 0;
-        enum status status = run_step(run);
+        enum status status = run->is_inner ? STATUS_OK : insert_loop_before_step(run);
+        if (status == STATUS_OK) status = run_step(run);
         /* A result that is too long raises its error without a status (FUNCTION-READ-2). */
         if (status == STATUS_OK && !had_error &&
             run->diagnostics.error.number == ER_WARN_ALLOWED_PACKET_OVERFLOWED)
             status = STATUS_INVALID;
+        waiter_count(run->session->waiter, STEP_WORK);
+        if (status == STATUS_OK && waiter_must_stop(run->session->waiter)) /* ROUTINE-RUN-2 */
+            status = diagnostics_status(&run->diagnostics, STATUS_CANCELLED);
+        if (run->insert_loop != NULL) status = insert_loop_after_step(run, status);
+        if (status == STATUS_END) continue;
         bool has_condition = status != STATUS_OK || run->diagnostics.count > run->conditions_before;
         if (has_condition) status = routine_handle(run, status);
-        if (status == STATUS_OK) status = maybe_yield(run);
         if (status != STATUS_OK) return status;
         run->at = run->next;
         /* Frees the memory of the statement or expression that just ran, so that a loop does not

@@ -172,7 +172,8 @@ enum status named_lock_call(void *context, const struct waiting_call *call, stru
     struct session *session = context;
     const uint8_t id = call->function->id;
     struct slice name;
-    session_note_side_effect(session);
+    const enum status noted = session_note_side_effect(session);
+    if (noted != STATUS_OK) return noted;
     if (id == BUILTIN_SLEEP) return call_sleep(session, call, out);
     if (id == BUILTIN_RELEASE_ALL_LOCKS) return call_release_all(session, out);
     enum status status = named_lock_name(session, &call->args[0], &name);

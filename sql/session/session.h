@@ -112,6 +112,8 @@ struct session {
     /* The transaction, while its running statement may restart, or NULL (sql/query/transaction.c).
      */
     struct txn *restartable_txn;
+    /* The writes that the running statement or procedure holds back, or NULL (sql/dml/hold.h). */
+    struct dml_hold *hold;
     /* The transaction if it began WITH CONSISTENT SNAPSHOT, or NULL (sql/query/transaction.c). */
     struct txn *consistent_txn;
     /* That transaction's place in the binlog is known to the client (S7a). */
@@ -221,8 +223,10 @@ static inline void session_doubt(struct session *session) {
 }
 /* Is called before an effect that no rollback undoes, such as setting a user variable. After it,
  * the server must not transparently run the statement again on a lock conflict, because that would
- * repeat the effect (X16). */
-void session_note_side_effect(struct session *session);
+ * repeat the effect (X16). If this fails, the effect must not take place. */
+MUST_USE enum status session_note_side_effect(struct session *session);
+/* Sends the held writes, and holds no further ones (HOLD-1). Errors go to the diagnostics. */
+MUST_USE enum status session_stop_holding(struct session *session);
 /* Returns whether the running statement has met another transaction's lock, and must be rolled back
  * and run again. A stored program's condition handler must not catch that failure. */
 bool session_must_restart(const struct session *session);

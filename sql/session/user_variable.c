@@ -172,7 +172,8 @@ enum status user_variable_set(void *context, struct slice name, const struct val
         charset_length(CHARSET_UTF8MB4, name) > USER_VARIABLE_NAME_MAX)
         return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_USER_VAR,
                                  arena_text(session->frame->arena, name));
-    session_note_side_effect(session);
+    const enum status noted = session_note_side_effect(session);
+    if (noted != STATUS_OK) return noted;
     uint8_t text[VALUE_TEXT_BYTES_MAX];
     struct value plain = plain_value(value, text);
     struct user_variable *variable = variable_of(session, name);

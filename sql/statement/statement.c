@@ -607,7 +607,9 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(statement));
-    if (statement->kind != AST_CALL && statement->kind != AST_DO) session_note_side_effect(session);
+    if (statement->kind != AST_CALL && statement->kind != AST_DO)
+        status = session_note_side_effect(session);
+    if (status != STATUS_OK) return status;
     status = statement_is_ddl(statement) ? run_ddl(session, statement)
                                          : run_handler(session, rule->run, statement);
     if (rule->flags & RULE_COMMITS) {

@@ -221,6 +221,7 @@ live_tests = {
     'sql/pipelining': [],
     'sql/plan_cost': [],
     'sql/prepared_plans': [],
+    'sql/program_batches': [],
     'sql/estimates': [],
     'sql/replanning': [],
     'sql/replicated_tables': [],

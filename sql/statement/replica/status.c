@@ -439,7 +439,8 @@ enum status replica_wait_for_position(struct session *session, const struct wait
         position_of(file, offset < 0 ? 0 : (uint64_t)MIN(offset, 1e18));
     const uint64_t until_us =
         seconds > 0 ? waiter->now_us + (uint64_t)(MIN(seconds, 1e9) * 1e6) : UINT64_MAX;
-    session_note_side_effect(session);
+    const enum status noted = session_note_side_effect(session);
+    if (noted != STATUS_OK) return noted;
     for (uint64_t poll_us = POLL_US_MIN;;
          poll_us = backoff_next(poll_us, POLL_US_MIN, POLL_US_MAX)) {
         enum status status = position_test(session, channel.name, &goal, out);
