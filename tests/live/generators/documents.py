@@ -73,7 +73,7 @@ class Documents:
         self.rng = random.Random(f"{self.seed} documents {number}")
         rows = ", ".join(f"({row}, {self.document(3) if row else 'NULL'})" for row in range(ROWS))
         done = ["DROP TABLE IF EXISTS t", "CREATE TABLE t (id INT PRIMARY KEY, s LONGTEXT, j JSON)",
-                f"INSERT INTO t (id, s) VALUES {rows}", "UPDATE t SET j = s"]
+                f"INSERT INTO t (id, s) VALUES {rows}", "UPDATE t SET j = s", "UPDATE t SET s = j"]  # This normalizes the text.
         for statement in done:
             cursor.execute(statement)
         for _ in range(STEPS):
