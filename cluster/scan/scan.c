@@ -43,7 +43,8 @@
  *   (SCAN-14) A transaction may see two rows with one unique key: its own, and one in its snapshot
  *       that has lost the key since. As in InnoDB, a search for the key returns only the first.
  *   (SCAN-15) A scan with first_rows sends growing requests. Its parts run dry at about the same
- *       row, so when one does, the others prefetch. Each would otherwise cost a round trip.
+ *       row, so when one does, the others prefetch. Each would otherwise cost a round trip. If
+ *       first_rows is the whole row limit, each part is first asked for little more than its share.
  */
 #include "cluster/scan/scan.h"
 
@@ -276,8 +277,9 @@ void scan_part_fill_read(const struct scan_part *part, const struct txn_shard *e
         read->flags &= (uint8_t) ~(READ_KEYS_ONLY | READ_ONE_OF_EACH);
         return;
     }
-    read->row_limit =
-        spec->row_limit == 0 ? scan->request_rows : spec->row_limit - scan->rows_given;
+    read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
+    if (scan->request_rows != 0 && (read->row_limit == 0 || scan->request_rows < read->row_limit))
+        read->row_limit = scan->request_rows;
     if (spec->join != NULL) {
         scan_join_fill_read(spec->join, arena, read);
         return;
@@ -511,6 +513,13 @@ static enum status scan_open_local(struct txn *txn, const struct scan_spec *spec
     return status;
 }
 
+/* Returns the row limit of the first growing requests, or 0 if they do not grow (SCAN-15). */
+static uint32_t scan_first_rows(const struct scan_spec *spec, uint32_t part_count) {
+    if (spec->first_rows != spec->row_limit || part_count == 0) return spec->first_rows;
+    const uint64_t share = (uint64_t)spec->row_limit * 5 / 4 / part_count + 4;
+    return share < spec->row_limit ? (uint32_t)share : 0;
+}
+
 enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
                               const struct scan_targets *targets, struct arena *arena,
                               struct scan **scan_out) {
@@ -549,7 +558,7 @@ enum status scan_open_targets(struct txn *txn, const struct scan_spec *spec,
     if (scan_is_locking(scan))
         scan_choose_locks(scan);
     else if (scan_has_row_cursors(scan))
-        scan->request_rows = spec->first_rows;
+        scan->request_rows = scan_first_rows(spec, split_count);
     scan->is_newest =
         !scan_is_locking(scan) && split_count <= 1 && scan_spec_may_be_newest(txn, spec);
     list_push_last(&cluster->open_scans, &scan->link);

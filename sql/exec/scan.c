@@ -13,6 +13,7 @@
 #include "row/format/stub.h"
 #include "row/program/bloom_filter.h"
 #include "row/text/collation.h"
+#include "sql/plan/cost.h"
 
 struct scan_stage {
     struct stage stage;
@@ -185,6 +186,9 @@ enum status exec_scan_spec(struct execution *execution, const struct plan_scan *
         status = exec_top_parameter(execution, plan, &parameters);
     spec.parameters = buffer_slice(&parameters);
     if (status == STATUS_OK) status = pushed_limit(execution, plan, &spec.row_limit);
+    /* The rows that each shard returns beyond the LIMIT would cost more than a further request. */
+    if (spec.first_rows == 0 && plan->path->cold_row_cost > COST_COLD_READ / 4)
+        spec.first_rows = spec.row_limit;
     *spec_out = spec;
     return status;
 }

@@ -55,6 +55,7 @@ struct lsm_cursor {
     struct slice prefix;       /* The key space and the filter prefix, or nothing. */
     uint64_t prefix_hash;
     bool is_backward, is_long;
+    uint32_t wanted_count;
     enum lsm_passing passing;
     struct lsm_heads heads;
     /* The runs that have not ended. The first stale_count of them have yet to advance, and the
@@ -133,21 +134,25 @@ static bool block_is_unneeded(const struct lsm_cursor *cursor, struct run_cursor
                                    run->entry.version.value));
 }
 
-/* Requests the data blocks that follow. A scan does so after a miss and at the start of each
- * portion, so that the disk works while the scan consumes the blocks that it has. */
+/* Requests the data blocks that follow `current`. A scan does so after a miss. A long one also does
+ * at the start of each portion, so that the disk works while it consumes the blocks that it has. */
 static void read_ahead(const struct lsm_cursor *cursor, struct run_cursor *run,
-                       enum status status) {
+                       const struct block_reference *current, enum status status) {
     const uint64_t bytes_max = block_cache_read_ahead_bytes(cursor->cache);
     struct span rest = run->spans[DEPTH_INDEX];
     const uint32_t index = cursor->is_backward ? rest.end : rest.begin;
-    if (status == STATUS_OK && index % PORTION_BLOCK_COUNT != 0) return;
+    if (status == STATUS_OK && (!cursor->is_long || index % PORTION_BLOCK_COUNT != 0)) return;
+    uint64_t entry_count = current->entry_count / 2 + 1;
     for (uint64_t bytes = 0; !span_is_empty(rest);) {
+        if (!cursor->is_long && entry_count >= cursor->wanted_count) return;
         const uint32_t child = span_take(cursor, &rest);
         if (block_is_unneeded(cursor, run, child)) continue;
         const struct block_reference next = sorted_block_child(run->blocks[DEPTH_INDEX], child);
         bytes += next.plain_size;
         if (bytes > bytes_max) return;
-        block_cache_prefetch(cursor->cache, run->file, &next, BLOCK_FOR_SCAN);
+        entry_count += next.entry_count;
+        block_cache_prefetch(cursor->cache, run->file, &next,
+                             cursor->is_long ? BLOCK_FOR_SCAN : BLOCK_FOR_LOOKUP);
     }
 }
 
@@ -169,7 +174,7 @@ static enum status block_enter(const struct lsm_cursor *cursor, struct run_curso
     if (depth == DEPTH_DATA) use = cursor->is_long ? BLOCK_FOR_SCAN : BLOCK_FOR_LOOKUP;
     const enum status status =
         block_cache_get(cursor->cache, run->file, reference, use, &run->blocks[depth]);
-    if (use == BLOCK_FOR_SCAN && status != STATUS_DAMAGED) read_ahead(cursor, run, status);
+    if (depth == DEPTH_DATA && status != STATUS_DAMAGED) read_ahead(cursor, run, reference, status);
     if (status == STATUS_DAMAGED) {
         run->file->is_surveyed &= block_is_in_hole(run, depth);
         block_cache_note_failure(cursor->cache, run->file->number, full_key_space(cursor->lower));
@@ -384,6 +389,7 @@ struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm
                                   .arena = arena,
                                   .is_backward = range->is_backward,
                                   .is_long = range->is_long,
+                                  .wanted_count = range->wanted_count,
                                   .passing = range->passing,
                                   .heads = range->heads};
     cursor->lower = key_after(range->space, range->lower, arena);

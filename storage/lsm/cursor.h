@@ -62,6 +62,8 @@ struct lsm_range {
     bool is_backward;
     /* A long scan reads ahead in large pieces, and its blocks are the first to leave the cache. */
     bool is_long;
+    /* After a miss, any other scan requests the blocks of about this many entries together. */
+    uint32_t wanted_count;
     enum lsm_passing passing;
     /* If this is not empty, all keys of the range have it as their whole filter prefix. */
     struct slice prefix;

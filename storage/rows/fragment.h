@@ -438,7 +438,7 @@ struct fragment_scan {
     bool has_parts;
     /* A long scan reads ahead in the files, loads no row, and marks none as used. */
     bool is_long;
-    /* If this is not NULL, a long scan does load the rows that the list has seen lately. */
+    /* If this is not NULL, a scan of many cold rows loads them only if the list has them. */
     struct ghost_list *ghosts;
     /* The caller needs only keys, so a cold row behind a secondary index is not read. */
     bool omits_rows;

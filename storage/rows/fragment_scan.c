@@ -28,7 +28,8 @@
 #include "storage/rows/merge_cursor.h"
 
 enum { SEEK_ROWS_FETCHED = 4 };
-#define SKIPPED_COUNT_MIN 16 /* A batch that skips fewer tombstones does not report them. */
+#define SKIPPED_COUNT_MIN  16 /* A batch that skips fewer tombstones does not report them. */
+#define LOADED_AT_ONCE_MAX 4  /* A short scan with more cold rows loads them only if it repeats. */
 
 static struct ordered_point lower_point(struct slice lower, uint32_t flags) {
     if ((flags & RANGE_LOWER_NONE) != 0) return ordered_point_of(SLICE_EMPTY, ORDERED_BEFORE);
@@ -556,7 +557,7 @@ static bool scan_meets_gap(const struct fragment_scan *scan, uint32_t count) {
                                    scan->direction == SCAN_FORWARD ? 1 : -1, count);
 }
 
-/* Returns whether a long scan has read most rows of this batch lately. */
+/* Returns whether a scan has read most rows of this batch lately. */
 static bool batch_is_repeated(const struct fragment_scan *scan,
                               const struct fragment_batch *batch) {
     if (scan->ghosts == NULL || batch->cold_count == 0) return false;
@@ -578,21 +579,28 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
         }
     }
     batch_clear(batch);
-    const struct lsm_range range = scan_rest(scan, batch->arena);
+    struct lsm_range range = scan_rest(scan, batch->arena);
+    range.wanted_count = batch->row_capacity;
     /* A scan that omits unexpired rows must not close the gaps in which they are. */
     const bool may_load = !scan->omits_lost && !scan->omits_rows && range.expired.slot_number == 0;
     const uint64_t work_before = scan->fragment->owner->copy_work;
-    const uint32_t loaded_count =
-        may_load && !scan->is_long ? fragment_load_range(scan, &range, batch) : 0;
+    const bool loads_first = may_load && !scan->is_long && scan->ghosts == NULL;
+    const uint32_t loaded_count = loads_first ? fragment_load_range(scan, &range, batch) : 0;
     const enum scan_result result = scan_merged(scan, &range, batch);
-    if (may_load && scan->is_long && batch_is_repeated(scan, batch)) {
+    const bool is_small = !scan->is_long && batch->cold_count <= LOADED_AT_ONCE_MAX &&
+                          (result == SCAN_END || result == SCAN_MORE);
+    uint32_t late_count = 0;
+    if (may_load && !loads_first && (is_small || batch_is_repeated(scan, batch))) {
         struct fragment_batch same = *batch;
-        same.row_capacity = batch->row_count + (result == SCAN_END);
-        batch->chain_work += fragment_load_range(scan, &range, &same);
+        if (!is_small) same.row_capacity = batch->row_count + (result == SCAN_END);
+        late_count = fragment_load_range(scan, &range, &same);
+        batch->chain_work += late_count;
     }
     batch->chain_work += (uint32_t)(scan->fragment->owner->copy_work - work_before);
-    /* The comparison of replicas would distort the hit rate. */
-    if (!scan->has_parts) scan->fragment->owner->cache.miss_count += batch->cold_count;
+    /* The comparison of replicas would distort the hit rate. A load has counted its own miss. */
+    if (!scan->has_parts)
+        scan->fragment->owner->cache.miss_count +=
+            batch->cold_count - MIN(batch->cold_count, late_count);
     batch->cold_count = MIN(batch->row_count, batch->cold_count + loaded_count);
     return result;
 }

@@ -1,4 +1,4 @@
-/* storage/rows/ghost_list.h: remembers which cold rows long scans have read lately, so that a range
+/* storage/rows/ghost_list.h: remembers which cold rows the scans have read lately, so that a range
  * is cached when it is read again.
  *
  * This is the queue A1out of 2Q (Johnson and Shasha, "2Q: A Low Overhead High Performance Buffer

@@ -47,7 +47,10 @@ struct long_read *long_read_begin_step(struct position_scan *scan) {
     if (run->message->read.lock_mode != LOCK_NONE || run->message->read.snapshot == 0) return NULL;
     struct long_read *read = long_read_of(run->request == NULL ? NULL : run->request->progress);
     const uint64_t work_max = read_work_max(run);
-    if (read == NULL && work_max <= run->shard->store->options.step_rows && run->job_rows == 0)
+    /* Most short reads never wait, so they get a state only after their first miss. */
+    const bool has_missed = run->request != NULL && run->request->disk_wait_count > 0;
+    if (read == NULL && work_max <= run->shard->store->options.step_rows && run->job_rows == 0 &&
+        !has_missed)
         return NULL;
     /* The collected rows have the layout of the former definition, so the request starts again. */
     if (read != NULL && read->table_version != scan->table->version) {
@@ -120,15 +123,15 @@ static bool long_read_reserve(struct long_read *read, const struct run *run,
 struct run_end long_read_yield(struct long_read *read, const struct position_scan *scan,
                                const struct read_answer *answer) {
     const struct run *run = scan->run;
-    const uint32_t step_rows = run->shard->store->options.step_rows;
     if (read == NULL || answer->is_full) return run_done();
     /* A request that has lacked memory pins the rows that it loads (PARTICIPANT-LOAD-4). */
     const bool lacks_memory = (scan->has_missed && scan->status != STATUS_NOT_CACHED) ||
                               (run->request != NULL && run->request->since_us != 0);
     if (lacks_memory) return run_done();
-    /* A wait for the disk counts as a whole step, so that the request's time is bounded too. */
+    /* A wait for the disk counts as a share of the work, so the request's time is bounded too. */
     const uint32_t spent = read->work_left_before - run->shard->participants->work_left;
-    read->work += scan->has_missed ? step_rows : MAX(spent, 1u);
+    const uint64_t wait_work = scan->has_missed ? read_work_max(run) / LONG_READ_STEPS_MAX : 0;
+    read->work += MAX(wait_work, (uint64_t)MAX(spent, 1u));
     if (read->work >= read_work_max(run)) return run_done();
     if (!long_read_reserve(read, run, answer)) return run_done();
     long_read_save(read, scan, answer);

@@ -5,9 +5,10 @@
  *       so it loads one only to write it, or to wait for it.
  *   (PARTICIPANT-LOAD-2) A WRITE needs all of its rows in one step, and a CHANGE needs all parts of
  *       a long row. They pin those keys when they first wait, so each attempt gets further (L7).
- *   (PARTICIPANT-LOAD-3) A scan that takes no locks starts again after its first few waits, which
- *       saves round trips and keeps a newest read in one step (T8). Any other scan that has made
- *       progress returns it, so the work of a request stays linear.
+ *   (PARTICIPANT-LOAD-3) A snapshot read keeps its rows while it waits, and resumes at its cursor
+ *       (long_read.h). Another scan without locks starts again after its first few waits, which
+ *       keeps a newest read in one step (T8). Any other scan that has made progress returns it, so
+ *       the work of a request stays linear.
  *   (PARTICIPANT-LOAD-4) A request that has lacked memory pins the rows that it loads. Otherwise
  *       their eviction would count as progress after each attempt, and it would never be refused.
  *   (PARTICIPANT-LOAD-5) A request drops its pins when it waits for another transaction. That wait
@@ -244,8 +245,9 @@ enum scan_stop position_scan_miss(struct position_scan *scan, enum status status
     if (status == STATUS_DAMAGED) return SCAN_STOP_FAILED;
     scan->has_missed = true;
     const bool has_locked = scan->lock_mode != LOCK_NONE && (scan->lock_flags & READ_PROBE) == 0;
+    const bool keeps_rows = scan->program_arena != scan->run->out->arena;
     const bool restarts = status == STATUS_NOT_CACHED && !has_locked && !scan->is_resumed &&
-                          position_scan_may_repeat(scan);
+                          !keeps_rows && position_scan_may_repeat(scan);
     return scan->has_progress && !restarts ? SCAN_STOP_FULL : SCAN_STOP_LOAD;
 }
 

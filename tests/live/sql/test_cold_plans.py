@@ -79,6 +79,26 @@ def test_integers_come_from_the_index_alone(cluster, connection, index, query, i
     assert (8 * uses_of(query) < uses_of(with_rows)) == is_index_only
 
 
+def test_each_shard_first_reads_only_its_share_of_a_limit():
+    def misses_of(query, expected):
+        before = store_of(cluster)["row_cache"]["misses"]
+        assert [key for key, _ in run(connection, query)] == expected
+        return store_of(cluster)["row_cache"]["misses"] - before
+
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "4", "--memory", "512M", eviction="always") as cluster:
+        cluster.mysql(f"""CREATE DATABASE d; USE d; SET cte_max_recursion_depth = {ROWS};
+            CREATE TABLE t (id INT PRIMARY KEY, k INT, n INT, pad VARCHAR(300), KEY k (k), KEY n (n)) SHARD_RUN_LENGTH = 256;
+            INSERT INTO t WITH RECURSIVE s (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {ROWS})
+                SELECT i, i * 263 % {ROWS}, i, REPEAT('x', 300) FROM s""")
+        with connect(cluster.port) as connection:
+            run(connection, "USE d")
+            query = "SELECT k, pad FROM t FORCE INDEX (k) WHERE k < 3000 ORDER BY k DESC LIMIT 100"
+            assert wait_until(lambda: run(connection, "ANALYZE TABLE t") and
+                              100 <= misses_of(query, list(range(2999, 2899, -1))) < 250)
+            # All of these rows are in one shard, which is asked again.
+            misses_of("SELECT n, pad FROM t FORCE INDEX (n) WHERE n > 0 ORDER BY n LIMIT 20, 200", list(range(21, 221)))
+
+
 EXTREMES = {
     "TINYINT": (-128, 127), "BIGINT": (-2**63, 2**63 - 1), "BIGINT UNSIGNED": (0, 2**64 - 1), "BIT(9)": (0, 511),
     "YEAR": (0, 2155), "DATE": ("'1000-01-01'", "'9999-12-31'"), "TIME(6)": ("'-0:0:0.000001'", "'838:59:59'"),

@@ -255,6 +255,32 @@ Test(participant_load, the_keys_and_the_ranges_of_a_read_are_requested_together)
     }
 }
 
+Test(participant_load, a_short_snapshot_scan_resumes_after_a_miss_and_is_cached_if_it_repeats) {
+    enum { COUNT = 200 };
+    for (uint8_t flags = 0; flags <= READ_DESCENDING; flags += READ_DESCENDING) {
+        struct shard_world *world = world_with_rows(1, 1);
+        evict_always(world, 0);
+        world->nodes[0].store->common.options.eviction_mode = EVICT_WHEN_SHORT;
+        world->nodes[0].store->common.budget.long_read_bytes = 4 * MIB;
+        const struct shard *shard = world_shard(world, 0, 1);
+        const uint64_t examined_before = shard->fragments->examined_count;
+        struct message *read =
+            with_range(world, world_read_message(world, 1, 0, world_snapshot(world)), 2, 2 * COUNT);
+        read->read.flags = flags;
+        hold_reads(world, 0);
+        cr_assert_null(world_ask(world, read));
+        count_rounds(world, 0);
+        const struct rows *rows = &world_answer(world, read)->rows;
+        cr_assert_eq(rows->row_count, COUNT, "%u rows, status %u", rows->row_count, rows->status);
+        cr_assert_eq(shard->fragments->examined_count - examined_before, COUNT);
+        cr_assert_lt(fragment_resident_count(fragment_on(world, 0)), COUNT / 4);
+        read->header.request_id = ++world->request_id;
+        ask_ok(world, read);
+        cr_assert_gt(fragment_resident_count(fragment_on(world, 0)), COUNT / 2);
+        world_close(world);
+    }
+}
+
 Test(participant_load, a_scan_that_stops_for_the_disk_locks_only_what_it_has_passed) {
     struct shard_world *world = world_with_rows(1, 1);
     evict_always(world, 0);
