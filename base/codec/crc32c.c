@@ -52,3 +52,7 @@ uint32_t crc32c(uint32_t crc, struct slice bytes) {
         return ~crc32c_short(~crc, bytes);
     return ~crc32c_long(~crc, bytes);
 }
+
+uint32_t crc32_of_zip(uint32_t crc, struct slice bytes) {
+    return crc32_gzip_refl(crc, bytes.data, bytes.size);
+}

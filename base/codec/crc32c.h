@@ -8,5 +8,7 @@
 /* Extends a checksum by these bytes. Pass 0 as `crc` for the first bytes, and the previous result
  * afterwards. */
 uint32_t crc32c(uint32_t crc, struct slice bytes);
+/* Does the same for the CRC-32 of zip and Ethernet. */
+uint32_t crc32_of_zip(uint32_t crc, struct slice bytes);
 
 #endif

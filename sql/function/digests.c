@@ -11,6 +11,7 @@
 #include "sql/function/private.h"
 
 #include "base/codec/cipher.h"
+#include "base/codec/crc32c.h"
 #include "base/codec/digest.h"
 #include "base/codec/hex.h"
 #include "base/codec/key_derivation.h"
@@ -115,25 +116,19 @@ static enum status resolve_crc32(struct function_call *call) {
     return STATUS_OK;
 }
 
-/* Evaluates CRC32, the checksum of zip and Ethernet, with a lookup table for four bits at a time.
- */
+/* Evaluates CRC32, the checksum of zip and Ethernet. */
 static enum status eval_crc32(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
-    static const uint32_t steps[16] = {0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac,
-                                       0x76dc4190, 0x6b6b51f4, 0x4db26158, 0x5005713c,
-                                       0xedb88320, 0xf00f9344, 0xd6d6a3e8, 0xcb61b38c,
-                                       0x9b64c2b0, 0x86d3d2d4, 0xa00ae278, 0xbdbdf21c};
     struct function_input in;
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    uint32_t sum = UINT32_MAX;
-    for (size_t i = 0; i < in.args[0].text.size; i++) {
-        waiter_count(context->waiter, CHAR_WORK);
-        sum ^= in.args[0].text.data[i];
-        sum = sum >> 4 ^ steps[sum & 15];
-        sum = sum >> 4 ^ steps[sum & 15];
+    uint32_t sum = 0;
+    for (size_t at = 0; at < in.args[0].text.size; at += WAIT_TURN_BYTES) {
+        const struct slice piece = slice_part(in.args[0].text, at, WAIT_TURN_BYTES);
+        sum = crc32_of_zip(sum, piece);
+        waiter_count(context->waiter, piece.size);
     }
-    *out = value_of_uint(~sum);
+    *out = value_of_uint(sum);
     return STATUS_OK;
 }
 
