@@ -14,6 +14,7 @@
 
 #include "base/codec/crc32c.h"
 #include "base/format_level.h"
+#include "wire/unchecked.h"
 
 static_assert(MESSAGE_FRAME_BYTES == 8, "wire format");
 
@@ -73,7 +74,7 @@ size_t message_size(const struct message *message) {
 }
 
 /* With so many codecs the compiler would stop inlining, and each field would cost a call. */
-FLATTEN void message_encode(struct writer *writer, const struct message *message) {
+FLATTEN void message_encode_unchecked(struct writer *writer, const struct message *message) {
     uint8_t *frame = writer_take(writer, MESSAGE_FRAME_BYTES + MESSAGE_HEADER_BYTES);
     CHECK(frame != NULL);
     /* With a writer of a constant size, the compiler checks the bounds of the header's fields. */
@@ -84,7 +85,13 @@ FLATTEN void message_encode(struct writer *writer, const struct message *message
     const size_t size = (size_t)(writer->at - frame);
     CHECK(!writer->failed && size <= MESSAGE_BYTES_MAX);
     store_le32(frame, (uint32_t)size);
-    store_le32(frame + 4, crc32c(0, slice_of(header.start, size - MESSAGE_FRAME_BYTES)));
+    store_le32(frame + 4, 0);
+}
+
+void message_encode(struct writer *writer, const struct message *message) {
+    uint8_t *frame = writer->at, *checked = frame + MESSAGE_FRAME_BYTES;
+    message_encode_unchecked(writer, message);
+    store_le32(frame + 4, crc32c(0, slice_of(checked, (size_t)(writer->at - checked))));
 }
 
 enum status message_frame(struct slice stream, size_t *size_out) {
@@ -97,13 +104,18 @@ enum status message_frame(struct slice stream, size_t *size_out) {
     return STATUS_OK;
 }
 
-FLATTEN enum status message_decode(struct slice frame, struct message *message_out) {
+enum frame_path { PATH_ANY, PATH_MEMORY };
+
+FLATTEN static enum status frame_decode(struct slice frame, enum frame_path path,
+                                        struct message *message_out) {
     size_t size;
     enum status status = message_frame(frame, &size);
     if (status != STATUS_OK) return status;
     if (size == 0 || size != frame.size) return STATUS_CORRUPT;
     struct slice body = slice_part(frame, MESSAGE_FRAME_BYTES, frame.size);
-    if (crc32c(0, body) != load_le32(frame.data + 4)) return STATUS_CORRUPT;
+    const uint32_t checksum = load_le32(frame.data + 4);
+    const bool is_unchecked = path == PATH_MEMORY && checksum == 0 && body.data[0] == MESSAGE_ROWS;
+    if (!is_unchecked && crc32c(0, body) != checksum) return STATUS_CORRUPT;
     struct reader header = reader_of(slice_of(body.data, MESSAGE_HEADER_BYTES));
     struct reader reader = reader_of(slice_part(body, MESSAGE_HEADER_BYTES, body.size));
     message_header_decode(&header, &message_out->header);
@@ -111,6 +123,14 @@ FLATTEN enum status message_decode(struct slice frame, struct message *message_o
     if (!message_body_decode(&reader, message_out)) return STATUS_UNSUPPORTED;
     if (reader.failed) return STATUS_CORRUPT;
     return reader_left(&reader) == 0 ? STATUS_OK : STATUS_UNSUPPORTED;
+}
+
+enum status message_decode(struct slice frame, struct message *message_out) {
+    return frame_decode(frame, PATH_ANY, message_out);
+}
+
+enum status message_decode_unchecked(struct slice frame, struct message *message_out) {
+    return frame_decode(frame, PATH_MEMORY, message_out);
 }
 
 #define CASE_LEVEL(number, NAME, name, ...)                                                        \

@@ -17,6 +17,7 @@
 #include "row/format/stub.h"
 #include "row/program/bloom_filter.h"
 #include "row/program/private.h"
+#include "row/program/stub_output.h"
 #include "row/text/collation.h"
 #include "row/type/distance.h"
 #include "row/type/temporal.h"
@@ -498,14 +499,19 @@ enum status program_execute(struct program_run *run, const struct program_code *
     UNREACHABLE();
 }
 
+/* Returns the place of a column's cut, or the number of cuts if it has none. */
+static uint32_t stub_place_of(const struct stub *stub, const struct row_column *column) {
+    uint32_t place = 0;
+    while (place < stub->cut_count && stub_cut_at(stub, place).slot != column->slot) place++;
+    return place;
+}
+
 /* Corrects the result of LENGTH if the stub has cut the column's value (PROGRAM-RUN-2). */
 static void length_of_cut(const struct program *program, struct slice row, uint32_t column,
                           struct value *length_io) {
     const struct stub stub = stub_open(row);
-    for (uint32_t i = 0; i < stub.cut_count; i++) {
-        const struct stub_cut cut = stub_cut_at(&stub, i);
-        if (cut.slot == program->input->columns[column].slot) *length_io = value_of_int(cut.size);
-    }
+    const uint32_t place = stub_place_of(&stub, &program->input->columns[column]);
+    if (place < stub.cut_count) *length_io = value_of_int(stub_cut_at(&stub, place).size);
 }
 
 enum status program_run_section(struct program_run *run, enum program_section section,
@@ -688,6 +694,27 @@ enum status program_output(struct program_run *run, struct slice row, struct buf
     const enum status status =
         output_is_copied(run, row) ? STATUS_OK : program_run_section(run, SECTION_OUTPUT, row);
     return status == STATUS_OK ? program_encode_output(run, row, out, row_out) : status;
+}
+
+struct slice program_output_stub(const struct program *program, struct slice row,
+                                 struct arena *arena) {
+    if (program->output == program->input) return row;
+    if (program->plain_columns == NULL) return SLICE_EMPTY;
+    const struct stub stub = stub_open(row);
+    struct buffer out = buffer_of(arena);
+    row_project(program->input, row, program->plain_columns, program->output, &out);
+    const struct row_place *places = row_open(program->output, out.data).places;
+    struct stub_cut *cuts = arena_array(arena, struct stub_cut, stub.cut_count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < program->output_count; i++) {
+        const struct row_column *column = &program->input->columns[program->plain_columns[i]];
+        const uint32_t place = stub_place_of(&stub, column);
+        if (place == stub.cut_count) continue;
+        if (count == stub.cut_count) return SLICE_EMPTY;
+        cuts[count] = stub_cut_at(&stub, place);
+        cuts[count++].variable = places[i].variable_before;
+    }
+    return stub_append_trailer(&stub, cuts, count, out.size, &out);
 }
 
 static bool row_changed(struct program_run *run, struct slice row) {

@@ -2,20 +2,23 @@
  * states and the invariants. */
 #include <stdlib.h>
 
+#include "base/format_level.h"
 #include "base/timeout.h"
 #include "io/log.h"
 #include "server/driver/peers_private.h"
 #include "wire/admin_command.h"
+#include "wire/unchecked.h"
 
 /* The kernel repeats a SYN at doubling intervals, so a new attempt finds a returned host first. */
-#define CONNECT_US        1000000
-#define GREETING_US       5000000
-#define SLICE_US          1000
-#define LAZY_US           1000
-#define LAZY_BUSY_PERCENT 50
-#define RECEIVE_BYTES     CHANNEL_RING_BYTES
-#define UNSENT_BYTES_MAX  (512 * MIB)
-#define WAITING_BYTES_MAX (16 * KIB)
+#define CONNECT_US             1000000
+#define GREETING_US            5000000
+#define SLICE_US               1000
+#define LAZY_US                1000
+#define LAZY_BUSY_PERCENT      50
+#define RECEIVE_BYTES          CHANNEL_RING_BYTES
+#define UNSENT_BYTES_MAX       (512 * MIB)
+#define WAITING_BYTES_MAX      (16 * KIB)
+#define CHECKED_ROWS_BYTES_MAX (16 * KIB) /* PEERS-16 */
 
 enum { JUMBO_PACKET_BYTES = 9000, GUEST_FRAME_BYTES_MAX = 4096 };
 
@@ -44,11 +47,12 @@ static void link_mark_lazy(struct link *link) {
     list_push_last(&peers->lazy, &link->lazy);
 }
 
-void message_append(struct peers *peers, struct stream_bytes *bytes,
-                    const struct message *message) {
+static void frame_append(struct peers *peers, struct stream_bytes *bytes,
+                         const struct message *message,
+                         void (*encode)(struct writer *, const struct message *)) {
     size_t size = message_size(message);
     struct writer writer = writer_of(stream_bytes_room(bytes, size), size);
-    message_encode(&writer, message);
+    encode(&writer, message);
     CHECK(!writer.failed && writer_written(&writer).size == size);
     bytes->end += size;
     if (message->header.kind == MESSAGE_KEEPALIVE || message->header.kind == MESSAGE_STATUS_REPLY)
@@ -57,8 +61,17 @@ void message_append(struct peers *peers, struct stream_bytes *bytes,
     peers->sent_bytes += size;
 }
 
+void message_append(struct peers *peers, struct stream_bytes *bytes,
+                    const struct message *message) {
+    frame_append(peers, bytes, message, message_encode);
+}
+
 void link_encode(struct link *link, const struct message *message) {
-    message_append(link->peers, &link->stream.out, message);
+    const bool is_unchecked =
+        message->header.kind == MESSAGE_ROWS && message->rows.rows.size > CHECKED_ROWS_BYTES_MAX &&
+        channel_has_rings(&link->channel) && link->peers->format_level >= FORMAT_LEVEL_0_12;
+    frame_append(link->peers, &link->stream.out, message,
+                 is_unchecked ? message_encode_unchecked : message_encode);
     /* Some messages share the system call and the wake-up of the next one. */
     const bool has_room = stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX;
     if (has_room && message_is_lazy(message) &&
@@ -174,7 +187,9 @@ void link_abort(struct link *link, enum link_failure failure) {
 /* Decodes and handles one complete frame. Returns false if the link must be closed. */
 static bool link_take_frame(struct link *link, struct slice frame, uint64_t now_us) {
     struct message message;
-    enum status status = message_decode(frame, &message);
+    enum status status = channel_has_rings(&link->channel)
+                             ? message_decode_unchecked(frame, &message)
+                             : message_decode(frame, &message);
     /* A program that is too old for the cluster's format level must still hear its refusal (E7). */
     if (status != STATUS_OK)
         return status == STATUS_UNSUPPORTED && link->machine.state == OPEN && link->peer != NULL;

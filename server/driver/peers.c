@@ -46,7 +46,9 @@
  *   (PEERS-14) If both ends open such a link at once, the one of the higher rank keeps its own.
  *   (PEERS-15) While the loop is busy, a lazy message waits for the next other one on its link, for
  *       LAZY_US, or for an EXPEDITE (X22). An idle loop sends it at once, because the receiver
- *       then handles it while no client waits. */
+ *       then handles it while no client waits.
+ *   (PEERS-16) A large ROWS message has no checksum of its own if it passes through shared memory,
+ *       because the ring already checks all of its bytes (RING-2). */
 #include "server/driver/peers.h"
 
 #include <stdio.h>
@@ -248,6 +250,7 @@ static void peers_forget_removed(struct peers *peers,
 }
 
 void peers_learn(struct peers *peers, const struct cluster_configuration *configuration) {
+    peers->format_level = (uint8_t)configuration->format_level;
     /* The links are reviewed a little later, so that a removed host is still sent this news. */
     if (peer_keys_learn(peers->keys, configuration)) {
         peers->review_us = MIN(peers->review_us, clock_monotonic_us() + LINK_TICK_US);

@@ -75,6 +75,7 @@ struct peers {
     /* This process's incarnation, a number that changes with each restart. It is sent in HELLO
      * (PEERS-5). */
     uint32_t incarnation;
+    uint8_t format_level; /* The cluster's level, or 0 before the first configuration. */
     struct list listeners, links, dirty, backlogs;
     /* The links that have only lazy messages to send, and when those must go (PEERS-15). */
     struct list lazy;

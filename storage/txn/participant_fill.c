@@ -23,6 +23,7 @@ struct part_source {
     const struct fragment *fragment;
     uint64_t point;                   /* The snapshot of a read of the past, or 0. */
     const struct program_run *reader; /* The only reader of the filled row, or NULL. */
+    const struct row_layout *output;  /* The layout of a projected stub, or NULL. */
 };
 
 /* PARTICIPANT-FILL-4. A caller that asks for all cuts may return the row as it is. */
@@ -35,7 +36,7 @@ static const struct program_run *only_reader(const struct position_scan *scan, u
 
 static struct part_source part_source_of(const struct position_scan *scan, uint64_t cuts) {
     return (struct part_source){scan->table->fragment, scan->view.is_past ? scan->view.snapshot : 0,
-                                only_reader(scan, cuts)};
+                                .reader = only_reader(scan, cuts)};
 }
 
 static enum status part_read(struct part_source source, struct slice key, struct arena *arena,
@@ -77,9 +78,10 @@ static enum status fill_from_parts(struct part_source source, struct slice key, 
     arena_open(&scratch, out->arena->source, 0);
     struct buffer slices = buffer_of(&scratch);
     const enum status status = parts_read(source, key, &stub, cuts, &slices);
+    const struct row_layout *layout =
+        source.output != NULL ? source.output : fragment_schema_of(source.fragment)->row;
     if (status == STATUS_OK)
-        *row_io = local_stub_fill(&stub, fragment_schema_of(source.fragment)->row, cuts,
-                                  (const void *)slices.data, out);
+        *row_io = local_stub_fill(&stub, layout, cuts, (const void *)slices.data, out);
     arena_close(&scratch);
     return status;
 }
@@ -88,7 +90,7 @@ static enum status fill_from(struct part_source source, struct slice key, uint64
                              struct buffer *out, struct slice *row_io) {
     const bool is_exact = cuts != LOCAL_CUTS_ALL && stub_open(*row_io).cut_count <= 64;
     const enum status status = fill_from_parts(source, key, cuts, out, row_io);
-    if (status != STATUS_CORRUPT || is_exact) return status;
+    if (status != STATUS_CORRUPT || is_exact || source.output != NULL) return status;
     /* The parts of a dropped column may be gone (STUB-4). The row must then lose that column,
      * because a backup that reads with an older definition would take the prefix for the value. */
     *row_io = stub_renew(fragment_schema_of(source.fragment)->row, *row_io, out->arena);
@@ -167,32 +169,54 @@ static enum scan_stop fill_failed(struct position_scan *scan, struct slice key,
     return SCAN_STOP_FAILED;
 }
 
-enum scan_stop fill_scanned_row(struct position_scan *scan, struct slice key, uint64_t cuts,
-                                struct slice *row_io) {
+/* Appends the filled row to `out`, and charges the step. If `out` is the reply, the stub is one of
+ * the program's output. */
+static enum scan_stop fill_into(struct position_scan *scan, struct slice key, uint64_t cuts,
+                                struct buffer *out, struct slice *row_io) {
     struct scan_fill *fill = &scan->fill;
     const struct run *run = scan->run;
     const struct stub stub = stub_open(*row_io);
-    if (cuts == 0) return SCAN_STOP_NONE;
-    if (fill->stub == stub.row.data && fill->cuts == cuts) {
-        *row_io = fill->row;
-        return SCAN_STOP_NONE;
-    }
+    struct part_source source = part_source_of(scan, cuts);
+    if (out != &fill->bytes && scan->program != NULL &&
+        program_output_layout(scan->program) != program_input_layout(scan->program))
+        source.output = program_output_layout(scan->program);
     const uint32_t work_max =
         run->job_rows != 0 ? run->job_rows : run->shard->store->options.step_rows;
     if (fill->work >= work_max && scan->has_progress) return SCAN_STOP_FULL;
-    fill->bytes.size = 0;
     const size_t bytes = row_io->size + fill_bytes(scan, *row_io, cuts);
-    const enum status status =
-        fill_from(part_source_of(scan, cuts), key, cuts, &fill->bytes, row_io);
+    const enum status status = fill_from(source, key, cuts, out, row_io);
     if (status != STATUS_OK) return fill_failed(scan, key, status);
-    fill->stub = stub.row.data;
-    fill->cuts = cuts;
-    fill->row = *row_io;
     const uint32_t work = (uint32_t)(bytes / FILLED_BYTES_PER_WORK_ROW);
     fill->work += work;
     run->shard->participants->work_left -= MIN(run->shard->participants->work_left, work);
     if (scan->has_cold_rows) parts_cache(scan, key, &stub, cuts);
     return SCAN_STOP_NONE;
+}
+
+enum scan_stop fill_scanned_row(struct position_scan *scan, struct slice key, uint64_t cuts,
+                                struct slice *row_io) {
+    struct scan_fill *fill = &scan->fill;
+    if (cuts == 0) return SCAN_STOP_NONE;
+    if (fill->stub != row_io->data || fill->cuts != cuts) {
+        fill->stub = NULL;
+        fill->bytes.size = 0;
+        fill->row = *row_io;
+        const enum scan_stop stop = fill_into(scan, key, cuts, &fill->bytes, &fill->row);
+        if (stop != SCAN_STOP_NONE) return stop;
+        fill->stub = row_io->data;
+        fill->cuts = cuts;
+    }
+    *row_io = fill->row;
+    return SCAN_STOP_NONE;
+}
+
+enum scan_stop fill_output(struct position_scan *scan, struct slice key, struct slice stub,
+                           struct buffer *out) {
+    const size_t size = out->size;
+    const enum scan_stop stop = fill_into(scan, key, LOCAL_CUTS_ALL, out, &stub);
+    /* The stub's only cuts may have been those of dropped columns (STUB-4). */
+    if (stop == SCAN_STOP_NONE && out->size == size) buffer_append(out, stub);
+    return stop;
 }
 
 void fill_prefetch(struct position_scan *scan, struct slice key, struct slice row) {

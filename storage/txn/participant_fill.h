@@ -13,6 +13,9 @@ MUST_USE enum status fill_row(const struct fragment *fragment, struct slice key,
 /* Does the same for a scan, or stops it before this row. The result lasts until the next call. */
 enum scan_stop fill_scanned_row(struct position_scan *scan, struct slice key, uint64_t cuts,
                                 struct slice *row_io);
+/* Appends the output of a READ for a result of program_output_stub, or stops the scan. */
+enum scan_stop fill_output(struct position_scan *scan, struct slice key, struct slice stub,
+                           struct buffer *out);
 /* These return the cuts that the scan's filter needs, and those that a row needs after it. */
 uint64_t fill_filter_cuts(const struct position_scan *scan, struct slice row);
 uint64_t fill_accept_cuts(const struct position_scan *scan, struct slice row);

@@ -28,6 +28,7 @@
 #include "base/work_budget.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
+#include "row/program/stub_output.h"
 #include "storage/lsm/lsm.h"
 #include "storage/rows/fragment_reindex.h"
 #include "storage/rows/fragment_tally.h"
@@ -44,6 +45,7 @@
 /* A top-n whose limit is too large for that memory can never drop a row. It returns smaller parts,
  * because the sort of a part cannot yield to short requests. */
 #define LARGE_TOP_N_BYTES_MAX ((size_t)256 * KIB)
+#define RESERVED_BYTES_MAX    ((size_t)256 * KIB)
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
@@ -323,6 +325,23 @@ static inline size_t read_row_bytes(const struct position_scan *scan, struct sli
     return row.size + fill_bytes(scan, row, fill_accept_cuts(scan, row));
 }
 
+/* Appends a row whose long values go straight from their parts into the reply. `output` is the
+ * row's projection, which is still a stub. */
+static enum scan_stop read_put_long(struct position_scan *scan, struct slice key, struct slice row,
+                                    struct slice output) {
+    struct read_answer *answer = scan->context;
+    const size_t before = answer->rows.size, opened = read_open_row(scan, key, row);
+    /* Growing the reply step by step would copy its rows again. */
+    const size_t room = MIN((size_t)answer->byte_limit, RESERVED_BYTES_MAX);
+    if (answer->row_count == 1 && before < room)
+        buffer_reserve(&answer->rows, room - before + LOCAL_TRAILER_BYTES_MAX);
+    const enum scan_stop stop = fill_output(scan, key, output, &answer->rows);
+    pack_row_close(&answer->rows, opened);
+    answer->row_count += stop == SCAN_STOP_NONE;
+    if (stop != SCAN_STOP_NONE) answer->rows.size = before;
+    return stop;
+}
+
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
     answer->is_full = read_is_full(scan, read_row_bytes(scan, row));
@@ -331,8 +350,12 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
         return read_put_stub(scan, key, row);
     struct slice filled = row;
     if (row_is_local_stub(row)) {
-        const enum scan_stop stop =
-            fill_scanned_row(scan, key, fill_accept_cuts(scan, row), &filled);
+        const uint64_t cuts = fill_accept_cuts(scan, row);
+        struct slice output = cuts == 0 || answer->is_collected ? SLICE_EMPTY : row;
+        if (output.size > 0 && scan->program != NULL)
+            output = program_output_stub(scan->program, row, scan->run->out->arena);
+        if (row_is_stub(output)) return read_put_long(scan, key, row, output);
+        const enum scan_stop stop = fill_scanned_row(scan, key, cuts, &filled);
         if (stop != SCAN_STOP_NONE) return stop;
     }
     enum status status = !answer->is_collected ? read_put(scan, key, filled)

@@ -4,7 +4,7 @@
 #include "base/codec/crc32c.h"
 #include "base/random.h"
 #include "tests/unit/base/chunks.h"
-#include "wire/message.h"
+#include "wire/unchecked.h"
 
 static struct chunks chunks;
 static struct arena arena;
@@ -49,6 +49,20 @@ Test(message, every_message_round_trips) {
     cr_assert_eq(back.read.txn_number, 1ull << 40);
     cr_assert(slice_equal(back.read.positions, SLICE_LITERAL("some keys")));
     cr_assert(slice_equal(encoded(&back), frame));
+}
+
+Test(message, only_rows_in_shared_memory_may_lack_their_checksum) {
+    const uint8_t kinds[] = {MESSAGE_ROWS, MESSAGE_WRITE};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        struct message back, message = {.header = {.kind = kinds[i], .wire_version = WIRE_VERSION}};
+        const size_t size = message_size(&message);
+        struct writer writer = writer_of(arena_alloc(&arena, size), size);
+        message_encode_unchecked(&writer, &message);
+        cr_assert_eq(message_decode(writer_written(&writer), &back), STATUS_CORRUPT);
+        cr_assert_eq(message_decode_unchecked(writer_written(&writer), &back),
+                     kinds[i] == MESSAGE_ROWS ? STATUS_OK : STATUS_CORRUPT);
+        cr_assert_eq(message_decode_unchecked(encoded(&message), &back), STATUS_OK);
+    }
 }
 
 Test(message, kept_slices_outlive_the_received_bytes) {
