@@ -189,7 +189,8 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
         if (!needs_read(group, entry)) continue;
         reads[batch.count] =
             entry->row != NULL ? redis_row_read(entry) : redis_keyspace_read(group, entry);
-        reads[batch.count++].kind = locks ? KEY_READ_FOR_UPDATE : KEY_READ;
+        if (locks) reads[batch.count].kind = KEY_READ_FOR_UPDATE;
+        batch.count++;
         waiter_count(group->waiter, REDIS_ITEM_WORK);
     }
     if (batch.count > 0 && !submit(group, &batch)) return;

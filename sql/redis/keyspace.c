@@ -12,7 +12,7 @@
 #include "sql/query/transaction.h"
 #include "sql/redis/private.h"
 
-enum { IS_HASH, EXPIRES_AT, VERSION, VALUE, COLUMN_COUNT };
+enum { IS_HASH, EXPIRES_AT, VERSION, VALUE, COLUMN_COUNT, LENGTH = VERSION };
 enum { STORED_STRING, STORED_PACKED, STORED_SPLIT }; /* The values of is_hash. */
 static const struct slice columns[] = {REDIS_NAME("is_hash"), REDIS_NAME("expires_at"),
                                        REDIS_NAME("version"), REDIS_NAME("value")};
@@ -36,8 +36,21 @@ static const struct value *key_of(struct redis_group *group, const struct redis_
     return key;
 }
 
+/* A statement can ask for the length of a value, but cannot share its request with other reads. */
+static bool needs_only_length(const struct redis_group *group) {
+    return group->call_count == 1 && group->calls->definition->run == redis_strlen &&
+           !group->is_exec && !group->has_scripts;
+}
+
 struct key_operation redis_keyspace_read(struct redis_group *group,
                                          const struct redis_entry *entry) {
+    static const struct key_statement length = {
+        REDIS_NAME("SELECT is_hash, expires_at, LENGTH(value) FROM " REDIS_KEYSPACE
+                   " WHERE db = ? AND name = ?"),
+        2};
+    if (needs_only_length(group))
+        return (struct key_operation){
+            .kind = KEY_STATEMENT, .statement = &length, .values = key_of(group, entry)};
     return (struct key_operation){.target = group->needs_values ? &target : &target_without_value,
                                   .key = key_of(group, entry)};
 }
@@ -49,8 +62,8 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     entry->is_stored = read->row_count > 0;
     if (!entry->is_stored) return;
     const bool expires = !value_is_null(&row[EXPIRES_AT]);
-    if (row[IS_HASH].kind != VALUE_INT ||
-        (group->needs_values && row[VALUE].kind != VALUE_STRING) ||
+    const bool has_value = group->needs_values && !needs_only_length(group);
+    if (row[IS_HASH].kind != VALUE_INT || (has_value && row[VALUE].kind != VALUE_STRING) ||
         (expires && row[EXPIRES_AT].kind != VALUE_DATETIME)) {
         entry->error = redis_table_altered(group, REDIS_KEYSPACE);
         return;
@@ -59,7 +72,8 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     if (expires && expires_ms <= group->now_ms) return;
     entry->type = row[IS_HASH].i != STORED_STRING ? REDIS_HASH_TYPE : REDIS_STRING_TYPE;
     entry->expires_ms = expires_ms;
-    if (!group->needs_values) return;
+    if (needs_only_length(group)) entry->value.size = row[LENGTH].u; /* STRLEN reads no byte. */
+    if (!has_value) return;
     entry->value = value_slice(&row[VALUE]);
     entry->version = row[VERSION].kind == VALUE_INT ? row[VERSION].u : 0;
     if (row[IS_HASH].i == STORED_SPLIT) redis_split_take(group, entry);

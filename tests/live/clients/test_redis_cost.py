@@ -170,6 +170,14 @@ def test_exists_does_not_read_the_value(redis, root):
     assert run(root, requests)[0][0] <= 2
 
 
+def test_strlen_does_not_read_the_value(redis, root):
+    requests = "SELECT SUM(shard_requests) FROM tessera.statement_statistics WHERE period = 'all' AND digest_text LIKE 'KEY BATCH strlen%'"
+    redis.pipeline([("SET", "long", "v" * 3000000), "HSET hash f v"])
+    assert [redis("STRLEN", name) for name in ("long", "absent")] == [3000000, 0]
+    assert run(root, requests)[0][0] <= 2
+    assert redis("STRLEN", "hash").startswith("WRONGTYPE")
+
+
 PIECE = "x" * 100
 LOOPS = {
     "append": "redis.call('APPEND', 'a', piece)",
