@@ -18,7 +18,7 @@ TABLES = [
     "CREATE FUNCTION counted() RETURNS INT READS SQL DATA RETURN (SELECT COUNT(*) FROM t)",
     "CREATE FUNCTION logged(v INT) RETURNS INT DETERMINISTIC BEGIN INSERT log (what, k) VALUES ('f', v); RETURN v; END",
     "CREATE FUNCTION noted(v INT) RETURNS INT DETERMINISTIC BEGIN SET @b = @b + 1; RETURN v; END",
-    "CREATE FUNCTION last() RETURNS INT NO SQL RETURN LAST_INSERT_ID()",
+    "CREATE FUNCTION last_id() RETURNS INT NO SQL RETURN LAST_INSERT_ID()",
     "CREATE PROCEDURE note(v INT) INSERT log (what, k) VALUES ('p', v)",
 ]
 STATE = ["SELECT LAST_INSERT_ID(), @a, @b", "INSERT log (what) VALUES ('z')", "INSERT once () VALUES ()",
@@ -46,7 +46,7 @@ LOUD = [
     "IF {some} THEN SELECT COUNT(*) INTO v FROM t; INSERT heap VALUES (v); END IF",
     "IF {some} THEN INSERT heap VALUES (counted()); END IF",
     "IF {some} THEN INSERT heap SELECT MAX(id) FROM log; END IF",
-    "IF {some} THEN INSERT heap VALUES (last()); END IF",
+    "IF {some} THEN INSERT heap VALUES (last_id()); END IF",
     "IF {some} THEN DELETE FROM total WHERE id = 1; END IF",
     "INSERT heap VALUES (LAST_INSERT_ID())",
     "SET v = logged({k})",
