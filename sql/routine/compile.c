@@ -256,7 +256,7 @@ static enum status parse(struct session *session, struct compiled_routine *routi
 static bool mentions(struct slice text, struct slice word) {
     for (size_t i = 0; i + word.size <= text.size; i++)
         if ((text.data[i] | 0x20) == word.data[0] &&
-            slice_equal_nocase(slice_part(text, i, i + word.size), word))
+            slice_equal_nocase(slice_part(text, i, word.size), word))
             return true;
     return false;
 }

@@ -104,6 +104,13 @@ def test_a_held_row_that_meets_a_lock_waits_without_the_locks_of_later_rows(clie
     assert run(client, "SELECT COUNT(*) FROM log WHERE id < 4")[0] == (kept,)
 
 
+def test_a_trigger_reads_the_id_of_its_own_insert(client):
+    run(client, "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW BEGIN INSERT log (k) VALUES (0); "
+                "INSERT log (k) VALUES (LAST_INSERT_ID()); INSERT log (k) VALUES (0); END")
+    run(client, "INSERT t (k) VALUES (1), (2), (3)")
+    assert run(client, "SELECT GROUP_CONCAT(k ORDER BY id) FROM log WHERE id % 3 = 2")[0] == ("1,4,7",)
+
+
 def test_a_bound_expression_follows_the_kinds_of_its_values_and_the_session(client):
     run(client, "CREATE FUNCTION f(x INT) RETURNS TEXT NO SQL RETURN CONCAT_WS(' ', x IS NULL, x / 3, CURRENT_USER() > '')")
     assert run(client, "SELECT f(1), f(NULL), f(2)")[0] == ("0 0.3333 1", "1 1", "0 0.6667 1")
