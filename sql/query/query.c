@@ -446,6 +446,7 @@ static enum status attempt_meet_hold(struct attempt *attempt) {
          (table_has_expressions(joins->definition) &&
           cluster_binlog(session_cluster(session)) != NULL)))
         joins = NULL;
+    if (settings->null_is_inserted_id) joins = NULL; /* `id IS NULL` reads LAST_INSERT_ID(). */
     /* A procedure cannot take back a statement, or the locks of its subqueries. */
     const bool is_of_procedure = !session->transaction->is_running;
     if (is_of_procedure ? joins == NULL || bound->insert->subquery_count > 0

@@ -111,6 +111,14 @@ def test_a_trigger_reads_the_id_of_its_own_insert(client):
     assert run(client, "SELECT GROUP_CONCAT(k ORDER BY id) FROM log WHERE id % 3 = 2")[0] == ("1,4,7",)
 
 
+def test_sql_auto_is_null_finds_the_row_that_a_trigger_has_inserted(client):
+    run(client, "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN INSERT log (k) VALUES (NEW.k + 10); "
+                "SET NEW.k = (SELECT k FROM log WHERE id IS NULL); END")
+    run(client, "SET sql_auto_is_null = 1")
+    run(client, "INSERT t (k) VALUES (1), (2)")
+    assert run(client, "SELECT GROUP_CONCAT(k ORDER BY id) FROM t")[0] == ("11,12",)
+
+
 def test_a_bound_expression_follows_the_kinds_of_its_values_and_the_session(client):
     run(client, "CREATE FUNCTION f(x INT) RETURNS TEXT NO SQL RETURN CONCAT_WS(' ', x IS NULL, x / 3, CURRENT_USER() > '')")
     assert run(client, "SELECT f(1), f(NULL), f(2)")[0] == ("0 0.3333 1", "1 1", "0 0.6667 1")
