@@ -27,6 +27,8 @@ bool dml_hold_suits(const struct bound_statement *bound) {
         insert->is_ignore || insert->on_duplicate_count > 0 || insert->reads_target ||
         insert->table->partitions != NULL || insert->generated.count > 0)
         return false;
+    /* The CHECK OPTION of a view may call LAST_INSERT_ID(). */
+    if (insert->view_check.count > 0) return false;
     /* A batch may insert a child before its parent, which single rows may not. */
     if (table->definition->foreign_key_count > 0)
         for (uint32_t i = 0; i < table->child_key_count; i++)

@@ -119,6 +119,15 @@ def test_sql_auto_is_null_finds_the_row_that_a_trigger_has_inserted(client):
     assert run(client, "SELECT GROUP_CONCAT(k ORDER BY id) FROM t")[0] == ("11,12",)
 
 
+def test_the_check_option_of_a_view_reads_the_id_of_a_loop(client):
+    run(client, "CREATE VIEW v AS SELECT * FROM t WHERE LAST_INSERT_ID() < 3 WITH CHECK OPTION")
+    run(client, "CREATE PROCEDURE p() BEGIN DECLARE i INT DEFAULT 0; WHILE i < 8 DO "
+                "INSERT v (k) VALUES (i); SET i = i + 1; END WHILE; END")
+    run(client, "BEGIN")
+    assert error_of(client, "CALL p()") == 1369
+    assert run(client, "SELECT COUNT(*) FROM t")[0] == (3,)
+
+
 def test_a_bound_expression_follows_the_kinds_of_its_values_and_the_session(client):
     run(client, "CREATE FUNCTION f(x INT) RETURNS TEXT NO SQL RETURN CONCAT_WS(' ', x IS NULL, x / 3, CURRENT_USER() > '')")
     assert run(client, "SELECT f(1), f(NULL), f(2)")[0] == ("0 0.3333 1", "1 1", "0 0.6667 1")
