@@ -59,6 +59,10 @@ static bool may_cascade(const struct dml_batch *batch, const struct table *table
 
 bool dml_hold_is_seen_by(const struct dml_hold *hold, const struct bound_statement *bound,
                          const struct table *joins) {
+    /* A restart could not give back the AUTO_INCREMENT values of a temporary table. */
+    if (bound->kind == BOUND_INSERT && table_is_temporary(bound->insert->table->base) &&
+        table_auto_increment_column(bound->insert->table->base->definition) >= 0)
+        return true;
     for (uint32_t i = 0; i < bound->access_count; i++) {
         const struct bound_access *access = &bound->accesses[i];
         /* A view may call LAST_INSERT_ID(), and a monitoring table shows locks. */

@@ -128,6 +128,14 @@ def test_the_check_option_of_a_view_reads_the_id_of_a_loop(client):
     assert run(client, "SELECT COUNT(*) FROM t")[0] == (3,)
 
 
+def test_a_restart_leaves_no_gap_in_a_temporary_table(client):
+    run(client, "CREATE TEMPORARY TABLE own LIKE t")
+    run(client, "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW INSERT own (k) VALUES (NEW.id)")
+    assert error_of(client, "INSERT t (id) VALUES (1), (1), (2), (3)") == 1062
+    run(client, "INSERT own (k) VALUES (0)")
+    assert run(client, "SELECT id FROM own")[0] == (3,)
+
+
 def test_a_bound_expression_follows_the_kinds_of_its_values_and_the_session(client):
     run(client, "CREATE FUNCTION f(x INT) RETURNS TEXT NO SQL RETURN CONCAT_WS(' ', x IS NULL, x / 3, CURRENT_USER() > '')")
     assert run(client, "SELECT f(1), f(NULL), f(2)")[0] == ("0 0.3333 1", "1 1", "0 0.6667 1")
