@@ -10,6 +10,7 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
 #include "row/format/stub.h"
+#include "wire/tally.h"
 
 /* After this many examined rows, scan_poll returns even without a row. */
 #define POLLED_ROWS      1000
@@ -43,7 +44,9 @@ static enum status part_moved(struct scan_part *part) {
     if (scan_is_counted(scan)) txn_note_moved(scan->txn, &part->rpc);
     enum status status = txn_await_route(scan->txn, &part->reroute);
     if (status != STATUS_OK) return scan_fail(scan, status);
-    if (scan->spec.resume_out != NULL) return scan_fail(scan, STATUS_OLD_MAP);
+    /* A tally covers a whole shard, so the pieces of a part could not continue it. */
+    const bool is_tally = !scan_is_locking(scan) && (scan->spec.flags & READ_TALLY) != 0;
+    if (scan->spec.resume_out != NULL || is_tally) return scan_fail(scan, STATUS_OLD_MAP);
     scan_divide_part(part);
     if (!scan->is_newest || scan->part_count == 1) return STATUS_OK;
     return scan_switch_to_snapshot(scan); /* SCAN-1 */

@@ -224,3 +224,23 @@ def test_counts_survive_a_failover_and_a_restart(cluster, redis):
     with Client(cluster.redis) as again, connect(cluster) as root:
         assert again("DEL", "key:3") == 1
         check_counts(again, root)
+
+
+def test_dbsize_is_exact_while_buckets_move(cluster, redis):
+    fill(redis)
+    has_ended = threading.Event()
+
+    def poll():
+        counts = set()
+        with Client(cluster.redis) as client:
+            while not has_ended.is_set():
+                counts.update(client.pipeline(["DBSIZE"] * 10))
+        return counts
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        readers = [pool.submit(poll) for _ in range(3)]
+        try:
+            cluster.tool("scale", "--storage", "4", "--memory", "1G")
+        finally:
+            has_ended.set()
+    assert [reader.result() for reader in readers] == [{KEY_COUNT}] * 3
