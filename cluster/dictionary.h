@@ -38,6 +38,9 @@ const struct schema *schema_current(const struct cluster *cluster);
  * new table can be in use elsewhere before its CREATE returns. This reads from the system shard. */
 MUST_USE enum status schema_catch_up(struct cluster *cluster, struct waiter *waiter);
 uint32_t schema_version(const struct schema *schema);
+/* Returns a number that grows with each version, and also with each copy of one version
+ * (DICTIONARY-SCHEMA-3). A kept pointer to a table is valid only under the same number. */
+uint32_t schema_serial(const struct schema *schema);
 /* Returns the table, or NULL if there is none. Names are compared as bytes, as with
  * lower_case_table_names=0. The hidden copy that ALTER TABLE fills is found only by its id. */
 const struct table *schema_table(const struct schema *schema, struct slice database,

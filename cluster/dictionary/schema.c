@@ -173,6 +173,7 @@ static void schemas_set_newest(struct schemas *schemas, struct schema *schema) {
     list_push_last(&schemas->versions, &schema->link);
     schemas->newest = schema;
     schemas->opened_count = 0;
+    schema->serial = ++schemas->serial_last;
     if (old != NULL) schema_unref(schemas, old);
 }
 
@@ -574,6 +575,8 @@ const struct schema *schema_current(const struct cluster *cluster) {
 }
 
 uint32_t schema_version(const struct schema *schema) { return schema->version; }
+
+uint32_t schema_serial(const struct schema *schema) { return schema->serial; }
 
 const struct table *schema_table(const struct schema *schema, struct slice database,
                                  struct slice name) {

@@ -68,6 +68,7 @@ const struct table *schema_table_decode(const struct schema *schema, struct slic
 struct schema {
     struct list_link link; /* In schemas->versions. */
     uint32_t version;
+    uint32_t serial; /* See schema_serial. It is 0 unless the copy is or was the newest one. */
     uint32_t ref_count;
     struct schemas *schemas;
     struct cow_map tables, ids; /* The same entries, sorted by name and by table id. */
@@ -93,6 +94,7 @@ struct schemas {
     /* The number of table definitions that were decoded since the newest dictionary version was
      * created. */
     uint32_t opened_count;
+    uint32_t serial_last;
     uint32_t reported_version; /* 0 if a report is due. */
     struct schema_counts counts;
 };

@@ -80,8 +80,8 @@ bool dml_hold_is_seen_by(const struct dml_hold *hold, const struct bound_stateme
 
 enum status dml_hold_add(struct dml_hold *hold, const struct dml_batch *batch) {
     const struct exec_context *context = batch->execution->context;
-    if (hold->tables == NULL) hold->schema_version = schema_version(context->schema);
-    if (hold->schema_version != schema_version(context->schema)) return dml_hold_fail(hold);
+    if (hold->tables == NULL) hold->schema_serial = schema_serial(context->schema);
+    if (hold->schema_serial != schema_serial(context->schema)) return dml_hold_fail(hold);
     struct held_table **link = &hold->tables;
     while (*link != NULL && (*link)->table != batch->table) link = &(*link)->next;
     if (*link == NULL) *link = arena_new(hold->arena, struct held_table);
@@ -132,7 +132,7 @@ static enum status table_send(struct dml_hold *hold, const struct held_table *he
 
 enum status dml_hold_send_rows(struct dml_hold *hold, const struct exec_context *context) {
     if (hold->tables == NULL) return STATUS_OK;
-    if (hold->schema_version != schema_version(context->schema) || txn_is_row_by_row(context->txn))
+    if (hold->schema_serial != schema_serial(context->schema) || txn_is_row_by_row(context->txn))
         return dml_hold_fail(hold);
     txn_begin_optimistic_locking(context->txn);
     for (const struct held_table *held = hold->tables; held != NULL; held = held->next) {

@@ -37,10 +37,10 @@ struct dml_hold {
     struct dml_batch *batch;
     /* Sends `batch`. It is NULL for an upsert, whose rows have triggers that are still to run. */
     enum status (*send)(struct dml_batch *batch);
-    /* The rows of single-row INSERTs, which live in `arena`, and their dictionary version. */
+    /* The rows of single-row INSERTs, which live in `arena`, and their dictionary copy. */
     struct held_table *tables;
     struct arena *arena;
-    uint32_t schema_version, row_count;
+    uint32_t schema_serial, row_count;
     bool is_due; /* The procedure's next statement sends these rows in place of its own. */
     /* The table of the latest row that needs an AUTO_INCREMENT value. The value is in
      * last_insert_id once the row has been sent. */

@@ -319,7 +319,7 @@ static enum status take_plan(struct session *session, struct key_scan *scan) {
 /* Pushes a frame that owns the scan's plan. Returns END if the dictionary has changed. */
 static enum status plan_scan(struct read_step *step, struct key_scan *scan) {
     struct session *session = step->session;
-    const uint32_t version = schema_version(session->schema), pin_count = session->pins.count;
+    const uint32_t serial = schema_serial(session->schema), pin_count = session->pins.count;
     const struct slice text = select_text(step, scan);
     const struct query query = {
         .text = text, .key = text, .parse_mode = session->settings->parse_mode};
@@ -329,7 +329,7 @@ static enum status plan_scan(struct read_step *step, struct key_scan *scan) {
     if (status == STATUS_OK) scan->entry = frame->entry = entry;
     /* A read of the primary key needs no pin, and must hold none while it waits for a table. */
     schema_unpin(session_cluster(session), &session->pins, pin_count);
-    bool is_renewed = schema_version(session->schema) != version;
+    bool is_renewed = schema_serial(session->schema) != serial;
     if (status == STATUS_OK && !is_renewed) status = take_plan(session, scan);
     if (status == STATUS_OK) return is_renewed ? STATUS_END : STATUS_OK;
     status = key_take_error(step->run, status);

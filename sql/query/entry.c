@@ -263,8 +263,7 @@ static bool entry_is_outgrown(struct session *session, struct plan_entry *entry)
 static struct plan_entry *entry_find(struct session *session, struct slice key,
                                      struct plan_memo *memo) {
     struct plan_cache *cache = session->server->plans;
-    struct plan_entry *entry =
-        plan_cache_acquire(cache, key, schema_version(session->schema), memo);
+    struct plan_entry *entry = plan_cache_acquire(cache, key, schema_serial(session->schema), memo);
     if (entry != NULL && temporary_hides(session, entry->bound)) {
         plan_cache_release(cache, entry); /* The plan is still valid for other sessions. */
         return NULL;
@@ -422,7 +421,7 @@ static enum status entry_compile(struct session *session, const struct query *qu
         if (violation != NULL) check_failed(violation, __FILE__, __LINE__);
     }
     if (status == STATUS_OK) entry_describe(entry);
-    entry->schema_version = schema_version(session->schema);
+    entry->schema_serial = schema_serial(session->schema);
     entry->sized_us = session->server->wall_us;
     *is_cacheable_out =
         catalog->depends_on_variables == 0 && !warns && entry->bound->depends_on_values == 0;
@@ -628,8 +627,7 @@ bool entry_plan_ahead(struct session *session, const struct query *query,
 static bool entry_take_queued(struct session *session, const struct query *query,
                               struct plan_entry **entry_out) {
     const struct queued_read *read = query->may_overlap ? session->read_group->running : NULL;
-    if (read == NULL || read->entry->schema_version != schema_version(session->schema))
-        return false;
+    if (read == NULL || read->entry->schema_serial != schema_serial(session->schema)) return false;
     *entry_out = read->entry;
     read->entry->use_count++;
     return true;

@@ -135,7 +135,7 @@ static void start_early_scans(struct session *session) {
     LIST_EACH(link, &group->queue) {
         struct queued_read *read = CONTAINER_OF(link, struct queued_read, link);
         if (group->request_count >= REQUESTS_AHEAD_MAX || waiter_must_stop(session->waiter)) return;
-        if (read->is_started || read->entry->schema_version != schema_version(group->schema))
+        if (read->is_started || read->entry->schema_serial != schema_serial(group->schema))
             continue;
         uint64_t before = txn_read_count(txn);
         frame_push_ahead(session, read);

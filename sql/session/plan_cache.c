@@ -88,11 +88,11 @@ void plan_cache_prefetch(const struct plan_cache *cache, const struct plan_memo 
 }
 
 struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
-                                      uint32_t schema_version, struct plan_memo *memo) {
+                                      uint32_t schema_serial, struct plan_memo *memo) {
     struct plan_entry *entry = memo_entry(cache, memo);
     if (entry == NULL || !slice_equal(entry->key, key))
         entry = slice_map_find(&cache->entries, key);
-    if (entry != NULL && entry->schema_version != schema_version) {
+    if (entry != NULL && entry->schema_serial != schema_serial) {
         entry_drop(cache, entry);
         entry = NULL;
     }
@@ -122,10 +122,10 @@ struct plan_entry *plan_entry_new(struct chunk_source *source) {
 
 /* Drops a few of the least recently used plans if they belong to an older dictionary version. A
  * lookup would drop them too, but a statement on a dropped table is rarely sent again. */
-static void drop_old(struct plan_cache *cache, uint32_t schema_version) {
+static void drop_old(struct plan_cache *cache, uint32_t schema_serial) {
     for (int i = 0; i < 4; i++) {
         struct plan_entry *last = CONTAINER_OF(list_last(&cache->by_use), struct plan_entry, link);
-        if (last->schema_version >= schema_version) return;
+        if (last->schema_serial >= schema_serial) return;
         entry_drop(cache, last);
     }
 }
@@ -161,7 +161,7 @@ void plan_cache_insert(struct plan_cache *cache, struct plan_entry *entry, struc
     list_push_first(&cache->by_use, &entry->link);
     entry->cached_bytes = entry->arena.used_bytes;
     cache->counts.bytes += entry->cached_bytes;
-    drop_old(cache, entry->schema_version);
+    drop_old(cache, entry->schema_serial);
 }
 
 void plan_cache_release(struct plan_cache *cache, struct plan_entry *entry) {

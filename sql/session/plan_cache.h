@@ -13,7 +13,7 @@ struct plan_entry {
     struct arena sets;  /* The planner's scratch memory, which is closed after planning. */
     struct list_link link;
     struct slice key;
-    uint32_t schema_version;
+    uint32_t schema_serial;
     uint32_t use_count; /* The number of executions that use the entry. */
     /* The entry is in the cache's map. */
     uint8_t is_cached;
@@ -50,9 +50,9 @@ struct plan_cache *plan_cache_open(struct arena *arena, struct chunk_source *sou
 void plan_cache_close(struct plan_cache *cache);
 struct plan_cache_counts plan_cache_counts(const struct plan_cache *cache);
 /* Returns the entry for `key` with its use count raised, or NULL. An entry that was planned for
- * another dictionary version is dropped. `memo` may be NULL, and never changes the result. */
+ * another copy of the dictionary is dropped. `memo` may be NULL, and never changes the result. */
 struct plan_entry *plan_cache_acquire(struct plan_cache *cache, struct slice key,
-                                      uint32_t schema_version, struct plan_memo *memo);
+                                      uint32_t schema_serial, struct plan_memo *memo);
 /* Starts loading the key and the plan of the memo's entry into the processor's cache. */
 void plan_cache_prefetch(const struct plan_cache *cache, const struct plan_memo *memo);
 /* Returns a new entry with one use. Its memory is charged to `source` until the cache takes it

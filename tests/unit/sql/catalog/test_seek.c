@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "cluster/dictionary.h"
 #include "sql/catalog/account.h"
+#include "sql/session/plan_cache.h"
 #include "sql/session/session.h"
 #include "tests/unit/sql/session_world.h"
 
@@ -43,6 +44,17 @@ static void expect_seek(const char *text, const char *expected) {
 
 #define FROM(view) "SELECT DISTINCT table_name FROM information_schema." view " WHERE "
 #define ONE        "table_schema = DATABASE() AND table_name = 't7'"
+
+Test(seek, no_plan_outlives_the_decoded_tables_that_it_points_to) {
+    struct session *session = session_world_session(world, 0);
+    for (uint32_t i = 0; i < 4100; i++) run("CREATE TABLE t%u (id INT PRIMARY KEY)", i, 0);
+    run("INSERT t1 VALUES (%u)", 1, 0);
+    run("SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'test'", 0, 0);
+    const uint64_t hits = plan_cache_counts(session->server->plans).hits;
+    run("INSERT t1 VALUES (%u)", 2, 0);
+    cr_assert_eq(schema_counts(session_cluster(session)).overflows, 1);
+    cr_assert_eq(plan_cache_counts(session->server->plans).hits, hits);
+}
 
 Test(seek, a_query_that_names_a_table_seeks_it) {
     for (uint32_t i = 0; i < TABLE_COUNT; i++) {
