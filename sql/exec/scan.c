@@ -381,7 +381,9 @@ void exec_scan_track_source(struct stage *stage) {
 }
 
 struct stage *exec_scan_open(struct execution *execution, const struct plan_node *node) {
-    if (node->scan->loose != NULL) return exec_loose_scan_open(execution, node);
+    /* A stored function's query may lock for its caller. A loose scan would ignore the demand. */
+    const bool locks_on_demand = node->scan->is_streamed && exec_locks_rows(execution);
+    if (node->scan->loose != NULL && !locks_on_demand) return exec_loose_scan_open(execution, node);
     struct scan_stage *self = arena_new(execution->arena, struct scan_stage);
     self->stage.next = scan_stage_next;
     self->stage.rewind = scan_stage_rewind;

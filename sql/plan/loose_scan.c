@@ -245,6 +245,7 @@ static bool may_be_loose(struct planner *planner, const struct plan_node *node) 
 static bool scan_make_loose(struct planner *planner, struct plan_node *node,
                             const struct needs *needs) {
     struct plan_scan *scan = node->scan;
+    if (scan->is_streamed && plan_statement_may_lock(planner)) return false; /* It cannot seek. */
     struct candidate best = {.cost = scan->path->rows}, other;
     /* The shards read their listed keys in parallel, but each seek would ask all of them. */
     if (plan_scan_keys(scan, planner->sets) == KEYS_LIST) best.cost /= SHARDS_ASSUMED;

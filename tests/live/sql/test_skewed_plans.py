@@ -91,6 +91,22 @@ def test_a_statement_that_repeats_reads_few_rows_in_spite_of_correlated_columns(
     assert work < work_max
 
 
+def test_a_distinct_under_a_limit_locks_only_its_first_rows(cluster):
+    cursor, other = connect(cluster), connect(cluster)
+    first = "SELECT DISTINCT n FROM pair ORDER BY n LIMIT 2"
+    cursor.execute("CREATE TABLE pair (id INT PRIMARY KEY, n INT NOT NULL, KEY (n)) SELECT id, id DIV 4 AS n FROM ticket WHERE id <= 5000")
+    cursor.execute("ANALYZE TABLE pair")
+    cursor.execute(f"CREATE FUNCTION first_sum() RETURNS INT READS SQL DATA RETURN (SELECT SUM(n) FROM ({first}) d)")
+    for isolation, statement, locked_max in (("SERIALIZABLE", first, 8), ("REPEATABLE READ", f"CREATE TEMPORARY TABLE firsts {first}", 8),
+                                             ("REPEATABLE READ", "UPDATE member SET is_staff = first_sum() WHERE id = 1", 50)):
+        cursor.execute(f"SET TRANSACTION ISOLATION LEVEL {isolation}")
+        cursor.execute("BEGIN")
+        cursor.execute(statement)
+        free_count = other.execute("SELECT id FROM pair FOR UPDATE SKIP LOCKED")
+        cursor.execute("ROLLBACK")
+        assert 5000 - free_count <= locked_max, statement
+
+
 def test_two_workers_take_different_rows_of_a_frequent_state_after_a_rare_one():
     with Cluster("--shards", "4", "--sql", "1", "--replicas", "1") as cluster:
         cluster.mysql(";".join(("CREATE DATABASE d", "USE d", *(each for each in SCHEMA if "reply" not in each), "ANALYZE TABLE ticket")))
