@@ -83,7 +83,7 @@ OTHERS = {
         "sql/query/charset_sink.c:sink_infile_open sql/query/cursor.c:keep_row",
     "SHOW projects a table of information_schema, which is no projection":
         "sql/catalog/info_schema.c:virtual_rows sql/statement/show.c:projection_rows sql/statement/show.c:projection_emit "
-        "sql/statement/show.c:projection_wants_variable",
+        "sql/statement/show.c:projection_wants_variable sql/statement/show.c:projection_limits",
     "the pointer has the name of a statement's function, but only leads to the procedures of a backup":
         "sql/statement/backup.c:backup_run_call",
     "it has the type of a window's visitor, but only info_each_table calls it": "sql/catalog/monitor/table_window.c:window_add",
