@@ -584,7 +584,9 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
     /* A scan that omits unexpired rows must not close the gaps in which they are. */
     const bool may_load = !scan->omits_lost && !scan->omits_rows && range.expired.slot_number == 0;
     const uint64_t work_before = scan->fragment->owner->copy_work;
-    const bool loads_first = may_load && !scan->is_long && scan->ghosts == NULL;
+    /* A batch this small is loaded in any case, and the scan then need not read the files again. */
+    const bool loads_first = may_load && !scan->is_long &&
+                             (scan->ghosts == NULL || batch->row_capacity <= LOADED_AT_ONCE_MAX);
     const uint32_t loaded_count = loads_first ? fragment_load_range(scan, &range, batch) : 0;
     const enum scan_result result = scan_merged(scan, &range, batch);
     const bool is_small = !scan->is_long && batch->cold_count <= LOADED_AT_ONCE_MAX &&
