@@ -132,7 +132,7 @@ GREEDY = {
     "sparse array": "cjson.encode_sparse_array(false, 0) return cjson.encode({[2^31 - 1] = 1})",
     "decoding": "return cjson.decode('[' .. ('1,'):rep(4e6) .. '1]')",
     "reply": "local t = {('x'):rep(4e6)} for i = 1, 60 do t = {t, t} end return t",
-    "commands": "local s = ('x'):rep(4e6) while true do redis.pcall('SET', 'written', s) end",
+    "commands": "local s = ('x'):rep(4e6) for i = 1, 1e9 do redis.pcall('SET', 'written' .. i, s) end",
 }
 
 
