@@ -105,8 +105,8 @@ enum program_op { PROGRAM_OP_LIST(PROGRAM_OP_ENUM) };
 #undef PROGRAM_OP_ENUM
 #define PROGRAM_OP_COUNT 43
 
-/* What the instruction JSON returns of the value that it finds: that value, its JSON_UNQUOTE or its
- * JSON_LENGTH. Its path is a parameter without wildcards, or OPERAND_NONE for the root. */
+/* The instruction JSON returns the value that it finds, or the JSON_UNQUOTE or the JSON_LENGTH of
+ * that value. Its path is a parameter without wildcards, or OPERAND_NONE for the root. */
 enum program_json { PROGRAM_JSON_VALUE = 0, PROGRAM_JSON_TEXT = 1, PROGRAM_JSON_LENGTH = 2 };
 
 /* The sections of a pushed-down program. Each has its own range of instructions and runs
