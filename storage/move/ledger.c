@@ -158,6 +158,8 @@ enum status move_apply_step(struct shard *shard, const struct record *record, st
         step->step == MOVE_STEP_ASSIGN || step->step == MOVE_STEP_ABANDON)
         shard->past.moved_below =
             MAX(shard->times.max_commit_timestamp, step->max_commit_timestamp);
+    /* The imported rows keep their timestamps, so no earlier flush covers a restore point (H3). */
+    if (step->step == MOVE_STEP_OWN) shard->past.flushed = shard->past.generation = 0;
     ownership_set(shard, &owned, step->ownership_version);
     ledger_hide(shard);
     store_want_turn_end(shard->store);

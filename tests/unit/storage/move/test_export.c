@@ -4,6 +4,7 @@
 #include "base/format_level.h"
 #include "storage/log/redo_private.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/system/private.h"
 
 Test(export, the_rows_move_and_the_source_purges_them) {
     struct move_world test;
@@ -37,6 +38,44 @@ Test(export, an_old_snapshot_delays_the_cut_over_and_a_newer_one_reads_in_the_ta
     cr_assert_eq(move_read(&test, TARGET, 2, 0), WORLD_ABSENT);
     cr_assert_eq(move_read(&test, TARGET, ROWS, 0), 200);
     world_close(test.world);
+}
+
+static int32_t read_past(struct move_world *test, uint16_t shard, uint32_t id, uint64_t point) {
+    struct message *request = world_read_message(test->world, shard, id, point);
+    request->header.map_version = OWNERSHIP_UNSURE;
+    request->read.is_past = 1;
+    world_send(test->world, request);
+    world_run_for(test->world, TICK_US);
+    return world_read_result(test->world, request);
+}
+
+/* H3. The target has flushed for the point before the rows arrive with their older timestamps. */
+Test(export, a_restore_point_that_the_target_has_served_includes_the_moved_rows) {
+    struct move_world test;
+    move_world_open(&test, DURABILITY_SYNC);
+    struct shard_world *world = test.world;
+    world->format_level = FORMAT_LEVEL_0_12;
+    world_publish(world);
+    struct message *write = world_request(world, MESSAGE_DICTIONARY_WRITE, SHARD_SYSTEM);
+    write->dictionary_write =
+        (struct dictionary_write){.dictionary_id = 1, .epoch = 1, .revision = 1};
+    world_send(world, write);
+    move_run_for(&test, SECOND_US);
+    move_write(&test, SOURCE, WRITE_PUT, test.ids[1], 100);
+    move_run_for(&test, 5 * SECOND_US);
+    const struct system_past *past = &move_primary(&test, SHARD_SYSTEM)->system->past;
+    cr_assert_gt(past->point_count, 0);
+    const uint64_t point = past->points[past->point_count - 1].point.timestamp;
+    const struct bucket_set owned = ownership_owned(move_primary(&test, TARGET));
+    uint32_t id = 1;
+    while (!bucket_set_has(&owned, move_bucket_of(&test, id))) id++;
+    cr_assert_eq(read_past(&test, TARGET, id, point), WORLD_ABSENT);
+    test.from = SOURCE;
+    test.to = TARGET;
+    for (int i = 0; i < 20 && move_owned_count(&test, TARGET) == 0; i++)
+        move_run_for(&test, TICK_US);
+    cr_assert_eq(read_past(&test, TARGET, test.ids[1], point), 100);
+    world_close(world);
 }
 
 /* No snapshot is taken between the changes, so they have one timestamp. The lost step makes them
