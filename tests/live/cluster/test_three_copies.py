@@ -51,21 +51,21 @@ def test_the_last_of_three_copies_serves_reads_and_refuses_writes():
         assert cluster.mysql("SELECT SUM(a) FROM d.t", "-N") == "1110\n"
 
 
-def test_repair_moves_no_rows_to_a_shard_that_refuses_writes():
+# Each case has its own cluster, because the repair may regroup the daemons after their return.
+@pytest.mark.parametrize("victims", [("store3", "store5"), ("store4", "store6")], ids=["first_group", "second_group"])
+def test_repair_moves_no_rows_to_a_shard_that_refuses_writes(victims):
     with Cluster("--storage", "6", "--hosts", "6", "--replicas", "3", "--memory", "768M") as cluster:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (a INT PRIMARY KEY) SHARD_RUN_LENGTH = 1")
         cluster.mysql("INSERT INTO d.t VALUES " + ", ".join(f"({key})" for key in range(100)))
         cluster.tool("repair", "--delay", "3600")  # A repair between the two kills would be right to move rows.
-        for victims in ("store3", "store5"), ("store4", "store6"):
-            for name in victims:
-                cluster.tool("kill", name)
-            shows(cluster, "so writes are refused")
-            cluster.tool("repair", "--delay", "2")
-            assert not wait_until(lambda: json.loads(cluster.tool("status", "--json"))["rebalancing"]["moves"], 5)
-            cluster.tool("repair", "--delay", "3600")  # So would one between the two starts.
-            cluster.tool("start")
-            shows(cluster, "all rows have 3 copies")
-            assert commits(cluster, f"CREATE TABLE d.{victims[0]} SELECT * FROM d.t")
+        for name in victims:
+            cluster.tool("kill", name)
+        shows(cluster, "so writes are refused")
+        cluster.tool("repair", "--delay", "2")
+        assert not wait_until(lambda: json.loads(cluster.tool("status", "--json"))["rebalancing"]["moves"], 5)
+        cluster.tool("start")
+        shows(cluster, "all rows have 3 copies")
+        assert commits(cluster, "CREATE TABLE d.copied SELECT * FROM d.t")
 
 
 def test_a_given_number_stays_and_status_names_the_command():
