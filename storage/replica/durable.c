@@ -74,6 +74,13 @@ void durable_confirm_early(struct shard *shard) {
         sync_appended(shard);
 }
 
+void durable_hold_decision(struct shard *shard) {
+    struct replication *replication = shard->replication;
+    if (replication->durable >= replication->decision_last)
+        replication->decision_first = shard->log.appended;
+    replication->decision_last = shard->log.appended;
+}
+
 /* Copies the fields of variable size. Most kinds of message that wait here have only one. */
 static void message_copy_list(struct message *message, struct arena *arena) {
     if (message->header.kind == MESSAGE_WRITTEN) {

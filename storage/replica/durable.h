@@ -10,13 +10,15 @@
  *   (DURABLE-2) The primary's own sync is not enough, because a backup may succeed it and lose
  *       power afterwards. For the same reason, a learner joins the in-sync set only when it has
  *       synced every record that may have been reported as durable.
- *   (DURABLE-3) Only messages wait. The confirmed position advances as before, so a commit in one
- *       shard never waits behind such a record.
+ *   (DURABLE-3) Only messages wait, except under DURABLE-6. The confirmed position advances as
+ *       before, so a commit in one shard never waits behind such a record.
  *   (DURABLE-4) A learner applies only durable records. The choice of a primary (R5) ignores its
  *       log after a power failure, so it would otherwise hold commits that the shard has lost, and
  *       need a copy (BACKUP-REPLICA-7).
  *   (DURABLE-5) While a primary lacks the second copy that its commits need, further records do not
  *       count as durable, in either mode (R18). Only an abort may be reported from them.
+ *   (DURABLE-6) The decision to commit an XA branch is confirmed only when it is synced. A lost
+ *       decision is made again at another timestamp, so no reader may have seen it.
  */
 #ifndef STORAGE_REPLICA_DURABLE_H
 #define STORAGE_REPLICA_DURABLE_H
@@ -36,6 +38,8 @@ void durable_sync_early(struct shard *shard);
 void durable_expedite(struct shard *shard, uint64_t position);
 /* Lets the PART record that was just appended be confirmed without waiting for a periodic sync. */
 void durable_confirm_early(struct shard *shard);
+/* Keeps the record that was just appended unconfirmed until it is synced (DURABLE-6). */
+void durable_hold_decision(struct shard *shard);
 /* Sends a copy of the message once the log is durable up to `position`. If too many wait, a reply
  * becomes a BUSY refusal, and a commit decision for another shard (COMPLETE) is dropped. */
 void durable_send(struct shard *shard, const struct message *message, uint64_t position,

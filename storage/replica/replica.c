@@ -232,6 +232,8 @@ void replica_advance(struct shard *shard) {
     }
     replica_raise_durable(shard, synced);
     if (!replica_lacks_second_copy(shard)) replication->copied = replication->durable;
+    if (synced < replication->decision_last && !PLANTED(TRUST_UNSYNCED)) /* DURABLE-6 */
+        position = MIN(position, MAX(synced, replication->decision_first - 1));
     if (PLANTED(SERVE_UNEQUAL) && shard->term > 1)
         position = MAX(position, MIN(shard->log.kept, shard->term_position));
     /* Records of an earlier term are confirmed only together with this term's first record (R4), as

@@ -140,6 +140,8 @@ struct replication {
     /* The last position that all required replicas have synced, and the last one that they were
      * asked to sync at once (durable.h). */
     uint64_t durable, urgent;
+    /* The first and the last of the latest decisions about XA branches (DURABLE-6). */
+    uint64_t decision_first, decision_last;
     uint64_t copied; /* `durable`, as it was when the shard last had enough replicas (R18) */
     struct replica_pace pace;
     /* Statistics: disk reads for lagging peers, and throttled commits. */

@@ -712,6 +712,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, timestamp);
     if (transaction_is_branch(txn)) durable_sync_early(shard); /* XA COMMIT waits for the sync. */
+    if (timestamp != 0 && branch_is_decided_here(shard, txn)) durable_hold_decision(shard);
     txn->timestamp = timestamp;
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
     orphan_resolver_forget(shard, txn);

@@ -161,6 +161,43 @@ Test(branch, an_unconfirmed_decision_reaches_no_participant) {
     world_close(world);
 }
 
+/* Makes the backup of shard 1 report no sync above a position, as if its disk were slow. */
+static bool holds_back_syncs(struct shard_world *world, const struct message *message) {
+    if (message->header.kind != MESSAGE_CONFIRM || message->header.shard != 1) return false;
+    struct confirm *confirm = (struct confirm *)&message->confirm;
+    confirm->synced_position = MIN(confirm->synced_position, *(uint64_t *)world->drops_argument);
+    return false;
+}
+
+/* DURABLE-6 */
+Test(branch, a_decision_is_not_applied_before_it_is_synced) {
+    struct shard_world *world = world_open_durable(2, 2, DURABILITY_REPLICATED);
+    world_create_table(world);
+    cr_assert_eq(enter(world, 5, NAME), STATUS_OK);
+    cr_assert_eq(world_put(world, 2, 5, 2, 21), STATUS_OK);
+    for (uint16_t shard = 1; shard <= 2; shard++) {
+        struct message *message = world_prepare_message(world, shard, 5);
+        message->prepare.branch = NAME;
+        world_send(world, message);
+    }
+    world_run_for(world, 1000000);
+    const struct shard *first = world_shard(world, (uint32_t)world_primary(world, 1), 1);
+    uint64_t before = first->log.appended;
+    world->drops = holds_back_syncs;
+    world->drops_argument = &before;
+    struct message *commit = world_request(world, MESSAGE_DECIDE, 1);
+    commit->decide = (struct decide){WORLD_INCARNATION, 5, 1};
+    world_send(world, commit);
+    world_run_for(world, 50000);
+    cr_assert_gt(first->log.appended, before);
+    cr_assert_eq(first->log.applied, before);
+    world->drops = NULL;
+    world_run_for(world, 300000);
+    cr_assert_neq(world_answer(world, commit)->done.timestamp, 0);
+    cr_assert_eq(world_read(world, 2, 2, 0), 21);
+    world_close(world);
+}
+
 /* An XA branch is listed as prepared until the replicas have confirmed the record of its decision
  * (BRANCH-4). */
 Test(branch, is_listed_until_its_decision_is_confirmed) {
