@@ -431,7 +431,6 @@ static void on_configuration(struct cluster *cluster, const struct message *mess
         snapshot_on_configuration(cluster);
         low_watermark_on_change(cluster, 0);
         committers_on_deadline(cluster);
-        name_requests_on_configuration(cluster);
     }
     reach_on_configuration(cluster);
     cluster_changed(cluster);

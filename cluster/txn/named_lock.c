@@ -11,30 +11,21 @@
  *
  * The system shard executes a daemon's messages in the order in which they were sent
  * (NAMED-LOCK-2), so the last message for a name determines the result.
- *
- * A daemon that takes locks frequently lets the system shard grant them without a record (X14a).
- * After UNLOGGED_US, or after a failover, it sends LOG for each that is still held, and then
- * ALL_LOGGED. It asks for no unlogged grant until that is acknowledged.
  */
 #include "cluster/txn/named_lock.h"
 
-#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
 #include "cluster/named_locks.h"
 #include "cluster/rpc/refusal.h"
-#include "cluster/topology.h"
 #include "cluster/txn/committer.h"
-#include "wire/unlogged_lock.h"
 
-#define RETRY_US    20000
-#define UNLOGGED_US 100000
+#define RETRY_US 20000
 
 struct name_request {
-    struct list_link link;          /* In the list `kept` or `releasing`. */
-    struct list_link owner_link;    /* In the owner's list, until the session ends. */
-    struct list_link unlogged_link; /* In the list `unlogged`, or in none. */
+    struct list_link link;       /* In the list `kept` or `releasing`. */
+    struct list_link owner_link; /* In the owner's list, until the session ends. */
     struct name_request *next_hash;
     struct named_lock_owner *owner; /* NULL after the session has ended. */
     /* The waiter of the session that released the lock. It is used to find a commit of that session
@@ -45,8 +36,7 @@ struct name_request {
      */
     uint64_t count;
     bool is_releasing;
-    struct rpc background;   /* A request for which no fiber waits in rpc_wait. */
-    uint8_t background_kind; /* NAMED_LOCK_RELEASE or NAMED_LOCK_LOG */
+    struct rpc release;
     uint32_t name_size;
     uint8_t name[NAMED_LOCK_BYTES_MAX];
 };
@@ -56,9 +46,6 @@ void name_requests_open(struct name_requests *requests, struct chunk_source *sou
     map_open(&requests->by_hash, source);
     list_open(&requests->kept);
     list_open(&requests->releasing);
-    list_open(&requests->unlogged);
-    requests->log_at_us = UINT64_MAX;
-    requests->all_logged.owner = RPC_OF_NAMED_LOCK;
 }
 
 void name_requests_close(struct name_requests *requests) {
@@ -111,10 +98,6 @@ uint64_t cluster_named_lock_depth(const struct cluster *cluster,
     return lock == NULL ? 0 : lock->count;
 }
 
-static void unlogged_remove(struct name_request *lock) {
-    if (list_holds(&lock->unlogged_link)) list_remove(&lock->unlogged_link);
-}
-
 /* Finds or creates the owner's lock request for the name, and cancels a release that is in
  * progress. Returns NULL if the daemon has too many lock requests. */
 static struct name_request *name_request_keep(struct cluster *cluster,
@@ -125,15 +108,14 @@ static struct name_request *name_request_keep(struct cluster *cluster,
         lock = pool_take(&requests->pool);
         if (lock == NULL) return NULL;
         lock->owner_id = owner->id;
-        lock->background.owner = RPC_OF_NAMED_LOCK;
+        lock->release.owner = RPC_OF_NAMED_LOCK;
         lock->name_size = (uint32_t)name.size;
         memcpy(lock->name, name.data, name.size);
         lock->next_hash = map_put(&requests->by_hash, name_request_hash(owner->id, name), lock);
     } else {
-        rpc_forget(cluster, &lock->background);
+        rpc_forget(cluster, &lock->release);
         list_remove(&lock->link);
     }
-    if (lock->is_releasing) unlogged_remove(lock);
     lock->is_releasing = false;
     list_push_last(&requests->kept, &lock->link);
     if (lock->owner == NULL) list_push_last(&owner->requests, &lock->owner_link);
@@ -148,17 +130,14 @@ static void name_request_free(struct cluster *cluster, struct name_request *lock
     while (*at != lock) at = &(*at)->next_hash;
     *at = lock->next_hash;
     if (first != NULL) map_put(&requests->by_hash, hash, first);
-    rpc_forget(cluster, &lock->background);
+    rpc_forget(cluster, &lock->release);
     list_remove(&lock->link);
-    unlogged_remove(lock);
     if (lock->owner != NULL) list_remove(&lock->owner_link);
     pool_give(&requests->pool, lock);
 }
 
 void name_requests_lose(struct cluster *cluster) {
     struct name_requests *requests = &cluster->name_requests;
-    rpc_forget(cluster, &requests->all_logged);
-    requests->log_at_us = UINT64_MAX;
     list_append(&requests->kept, &requests->releasing);
     LIST_EACH(link, &requests->kept) {
         struct name_request *lock = CONTAINER_OF(link, struct name_request, link);
@@ -171,11 +150,6 @@ void name_requests_lose(struct cluster *cluster) {
 }
 
 /* ---- messages ---- */
-
-static uint32_t system_term(struct cluster *cluster) {
-    const struct route_shard *route = route_shard_find(&cluster->route, SHARD_SYSTEM);
-    return route == NULL ? 0 : route->term;
-}
 
 static void request_send(struct cluster *cluster, struct rpc *rpc, struct named_lock request) {
     struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_NAMED_LOCK, SHARD_SYSTEM);
@@ -196,10 +170,6 @@ static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct 
     /* If this daemon was declared dead during the wait, the reply grants no lock, so the request
      * must be repeated. */
     if (status != STATUS_CANCELLED && incarnation != cluster->incarnation) status = STATUS_BUSY;
-    /* The daemon may already have told a new primary that all of its locks are logged. */
-    if (status == STATUS_OK && request.named_lock_kind == NAMED_LOCK_GET_UNLOGGED &&
-        rpc->term != system_term(cluster))
-        status = STATUS_BUSY;
     if (status == STATUS_ABORTED) name_requests_lose(cluster);
     bool is_to_repeat =
         status == STATUS_BUSY || status == STATUS_ABORTED || refusal_of(status) == REFUSAL_REROUTE;
@@ -222,24 +192,18 @@ enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *wa
     return status;
 }
 
-/* ---- releasing and logging ---- */
+/* ---- releasing ---- */
 
 /* Sends the RELEASE, unless the session was closed during a commit that is still unresolved. That
- * commit may yet succeed, so the next holder must not get the lock before its outcome is known. A
- * lock that is still held gets its LOG instead, if that is due. */
-static void background_send(struct cluster *cluster, struct name_request *lock) {
-    if (lock->background.state == RPC_SENT) return;
-    const bool releases =
-        lock->is_releasing && !committers_have_left_commit(cluster, lock->left_by);
-    const bool logs =
-        list_holds(&lock->unlogged_link) && cluster->now_us >= cluster->name_requests.log_at_us;
-    lock->background_kind = releases ? NAMED_LOCK_RELEASE : NAMED_LOCK_LOG;
-    if (releases || logs)
-        request_send(cluster, &lock->background,
+ * commit may yet succeed, so the next holder must not get the lock before its outcome is known. */
+static void release_send(struct cluster *cluster, struct name_request *lock) {
+    if (lock->release.state == RPC_SENT) return;
+    if (!committers_have_left_commit(cluster, lock->left_by))
+        request_send(cluster, &lock->release,
                      (struct named_lock){.owner = lock->owner_id,
-                                         .named_lock_kind = lock->background_kind,
+                                         .named_lock_kind = NAMED_LOCK_RELEASE,
                                          .name = name_request_name(lock)});
-    if (lock->background.state != RPC_SENT) cluster_retry_by(cluster, cluster->now_us + RETRY_US);
+    if (lock->release.state != RPC_SENT) cluster_retry_by(cluster, cluster->now_us + RETRY_US);
 }
 
 static void release_begin(struct cluster *cluster, struct name_request *lock) {
@@ -248,71 +212,25 @@ static void release_begin(struct cluster *cluster, struct name_request *lock) {
     lock->left_by = lock->owner->waiter;
     list_remove(&lock->link);
     list_push_last(&cluster->name_requests.releasing, &lock->link);
-    rpc_forget(cluster, &lock->background);
-    background_send(cluster, lock);
-}
-
-/* Takes the next step towards an acknowledged ALL_LOGGED, or sets the timer for it. */
-static void unlogged_work(struct cluster *cluster) {
-    struct name_requests *requests = &cluster->name_requests;
-    if (requests->log_at_us == UINT64_MAX) return;
-    const bool is_due = cluster->now_us >= requests->log_at_us;
-    cluster_retry_by(cluster, is_due ? cluster->now_us + RETRY_US : requests->log_at_us);
-    if (!is_due) return;
-    LIST_EACH(link, &requests->unlogged)
-    background_send(cluster, CONTAINER_OF(link, struct name_request, unlogged_link));
-    if (list_is_empty(&requests->unlogged) && requests->all_logged.state != RPC_SENT)
-        request_send(cluster, &requests->all_logged,
-                     (struct named_lock){.named_lock_kind = NAMED_LOCK_ALL_LOGGED,
-                                         .name = SLICE_LITERAL("-")});
-}
-
-/* Notes that the daemon may have a marker in the system shard. */
-static void unlogged_begin(struct cluster *cluster) {
-    struct name_requests *requests = &cluster->name_requests;
-    requests->term = system_term(cluster);
-    if (requests->log_at_us != UINT64_MAX) return;
-    requests->log_at_us = cluster->now_us + UNLOGGED_US;
-    unlogged_work(cluster);
+    release_send(cluster, lock);
 }
 
 void name_requests_retry(struct cluster *cluster) {
     LIST_EACH(link, &cluster->name_requests.releasing)
-    background_send(cluster, CONTAINER_OF(link, struct name_request, link));
-    unlogged_work(cluster);
-}
-
-/* The daemon reports even if its last ALL_LOGGED was acknowledged, because a power failure can
- * undo that record (D5). */
-void name_requests_on_configuration(struct cluster *cluster) {
-    struct name_requests *requests = &cluster->name_requests;
-    if (requests->term == 0 || system_term(cluster) <= requests->term) return;
-    requests->term = system_term(cluster);
-    requests->log_at_us = cluster->now_us;
-    unlogged_work(cluster);
-}
-
-static void background_on_done(struct cluster *cluster, struct name_request *lock) {
-    if (lock->background_kind == NAMED_LOCK_RELEASE) {
-        if (lock->count > 0) waiter_wake(lock->owner->waiter);
-        name_request_free(cluster, lock);
-    } else {
-        unlogged_remove(lock);
-    }
-    if (list_is_empty(&cluster->name_requests.unlogged)) unlogged_work(cluster);
+    release_send(cluster, CONTAINER_OF(link, struct name_request, link));
 }
 
 void name_requests_on_answer(struct cluster *cluster, struct rpc *rpc) {
-    struct name_requests *requests = &cluster->name_requests;
+    struct name_request *lock = CONTAINER_OF(rpc, struct name_request, release);
     enum status status = rpc->state == RPC_ANSWERED ? rpc_status(rpc) : STATUS_UNAVAILABLE;
-    if (status == STATUS_ABORTED)
+    if (status == STATUS_ABORTED) {
         name_requests_lose(cluster);
-    else if (status != STATUS_OK)
+    } else if (status == STATUS_OK) {
+        if (lock->count > 0) waiter_wake(lock->owner->waiter);
+        name_request_free(cluster, lock);
+    } else {
         cluster_retry_by(cluster, cluster->now_us + RETRY_US);
-    else if (rpc != &requests->all_logged)
-        background_on_done(cluster, CONTAINER_OF(rpc, struct name_request, background));
-    else if (list_is_empty(&requests->unlogged))
-        requests->log_at_us = UINT64_MAX;
+    }
 }
 
 /* Waits until the release of `name` is acknowledged, so that other daemons find the name free when
@@ -390,24 +308,13 @@ static uint32_t wait_ms_left(const struct cluster *cluster, uint32_t wait_ms, ui
     return wait_ms - (uint32_t)MIN((cluster->now_us - since_us) / 1000, wait_ms);
 }
 
-/* Chooses the kind of a GET. A marker costs two records, so it pays only for frequent locks. */
-static uint8_t get_kind_choose(struct cluster *cluster, uint64_t frequent_until_us) {
-    if (cluster->now_us >= MIN(frequent_until_us, cluster->name_requests.log_at_us) ||
-        cluster_format_level(cluster) < FORMAT_LEVEL_0_12)
-        return NAMED_LOCK_GET;
-    unlogged_begin(cluster);
-    return NAMED_LOCK_GET_UNLOGGED;
-}
-
 /* Even a session that holds the lock asks the system shard, because its daemon may have been
  * declared dead without knowing it. */
 enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_owner *owner,
                                    struct slice name, uint32_t wait_ms) {
     CHECK(name.size > 0 && name.size <= NAMED_LOCK_BYTES_MAX);
-    struct name_requests *requests = &cluster->name_requests;
-    const uint64_t frequent_until_us = requests->frequent_until_us;
-    requests->frequent_until_us = cluster->now_us + UNLOGGED_US;
-    struct named_lock request = {.owner = owner->id, .name = name};
+    struct named_lock request = {
+        .owner = owner->id, .named_lock_kind = NAMED_LOCK_GET, .name = name};
     struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = owner->waiter};
     uint64_t since_us = cluster->now_us;
     uint64_t until_us =
@@ -419,17 +326,11 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
         if (owner->has_lost || status == STATUS_CANCELLED) return STATUS_CANCELLED;
         if (status == STATUS_UNAVAILABLE) return status;
         if (name_request_keep(cluster, owner, name) == NULL) return STATUS_FULL;
-        request.named_lock_kind = get_kind_choose(cluster, frequent_until_us);
         request.wait_ms = wait_ms_left(cluster, wait_ms, since_us);
         status = request_run(cluster, &rpc, request, until_us);
         /* The lookup returns NULL if the daemon was declared dead during the wait, because that
          * drops all its lock requests. */
         lock = name_request_find(cluster, owner->id, name);
-    }
-    if (status == STATUS_OK && request.named_lock_kind == NAMED_LOCK_GET_UNLOGGED) {
-        if (!list_holds(&lock->unlogged_link))
-            list_push_last(&requests->unlogged, &lock->unlogged_link);
-        unlogged_begin(cluster);
     }
     if (status == STATUS_OK)
         lock->count++;

@@ -111,12 +111,6 @@ static void lock_and_work(struct lock_client *client) {
     struct random *random = &client->sql_client.random;
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
     uint32_t name = (uint32_t)random_below(random, LOCK_CLIENT_NAMES);
-    /* The lock that closely follows another one is granted without a record (X14a). */
-    if (random_chance(random, 0.7) &&
-        !sql_run(&answer, "DO GET_LOCK('brief', 0), RELEASE_LOCK('brief')")) {
-        (void)sql_run(&answer, "ROLLBACK RELEASE");
-        return;
-    }
     if (!sql_run(&answer, "SELECT GET_LOCK('name%u', %d)", name, (int)random_below(random, 2)))
         return;
     if (answer.numbers[0] != 1) return;

@@ -1,12 +1,9 @@
 /* named_lock.c: the replicated table of named locks (GET_LOCK), rule X14.
  *
- * A change of a lock's holder is a record in the system shard's log, so a lock survives a failover.
- * Waiters exist only in the primary's memory, in arrival order, and their SQL daemons repeat the
- * requests to the next primary. A daemon counts nested GET_LOCKs itself, so all requests are
- * idempotent.
- *
- * A daemon that takes many locks asks for unlogged grants (X14a). The log then has only its marker,
- * which is a named lock of the daemon itself, under a name that no client can use.
+ * Every change of a lock's holder is a record in the system shard's log, so a lock survives a
+ * failover. Waiters exist only in the primary's memory, in arrival order, and their SQL daemons
+ * repeat the requests to the next primary. A daemon counts nested GET_LOCKs itself, so all requests
+ * are idempotent.
  *
  *   (NAMED-LOCK-1) The primary decides from `holder`, which includes unconfirmed records. A reply
  *       is therefore held until all records before it are confirmed. A reply that has no record of
@@ -15,28 +12,18 @@
  *       the network delayed past its RELEASE would otherwise take a lock that is never freed.
  *   (NAMED-LOCK-3) A session that would wait for itself through named locks alone is refused (X10).
  *       A cycle that includes a row lock ends by a timeout, as in MySQL.
- *   (NAMED-LOCK-4) An unlogged lock is free according to the log, and its holder's daemon has a
- *       marker from this term. The primary logs such locks before it frees that marker.
- *   (NAMED-LOCK-5) While a marker from an earlier term is held, a name without an entry may have a
- *       holder. The primary then neither grants such a name nor reports it as free.
  *
  * named_lock_expel.c frees the locks of dead daemons.
  */
 #include "base/hash.h"
 #include "base/planted.h"
 #include "storage/system/private.h"
-#include "wire/unlogged_lock.h"
-
-/* A marker's name is this prefix and an incarnation. The names of clients are in lower case. */
-#define MARKER_PREFIX "Unlogged"
-#define MARKER_BYTES  (sizeof MARKER_PREFIX - 1 + sizeof(uint32_t))
 
 /* A request that waits for its lock, or an answer that waits for the log. */
 struct named_request {
     struct list_link link; /* in the lock's `waiters`, or in `answers` */
     struct message_header header;
     struct named_holder from;
-    bool may_be_unlogged;
     struct named_lock_entry *lock; /* the lock that the request waits for */
     struct deadline deadline;
     struct done answer;
@@ -59,8 +46,6 @@ void named_locks_open(struct named_locks *named, struct chunk_source *source) {
     pool_open(&named->daemon_pool, source, sizeof(struct named_daemon), 2 * SQL_NODES_MAX);
     map_open(&named->by_hash, source);
     list_open(&named->held);
-    list_open(&named->markers);
-    list_open(&named->unlogged);
     list_open(&named->abandoned);
     list_open(&named->answers);
     list_open(&named->daemons);
@@ -104,19 +89,7 @@ static struct named_lock_entry *entry_add(struct named_locks *named, struct slic
     lock->next_hash = map_put(&named->by_hash, hash_bytes(name), lock);
     list_open(&lock->waiters);
     list_push_last(&named->held, &lock->link);
-    if (slice_has_prefix(name, SLICE_LITERAL(MARKER_PREFIX)))
-        list_push_last(&named->markers, &lock->kind_link);
     return lock;
-}
-
-static struct named_lock_entry *entry_of(struct named_locks *named, struct slice name) {
-    struct named_lock_entry *lock = entry_find(named, name);
-    return lock != NULL ? lock : entry_add(named, name);
-}
-
-static bool entry_is_unlogged(const struct named_lock_entry *lock) {
-    return list_holds(&lock->kind_link) &&
-           !slice_has_prefix(name_of(lock), SLICE_LITERAL(MARKER_PREFIX));
 }
 
 static void entry_remove(struct named_locks *named, struct named_lock_entry *lock) {
@@ -127,7 +100,6 @@ static void entry_remove(struct named_locks *named, struct named_lock_entry *loc
     *at = lock->next_hash;
     if (first != NULL) map_put(&named->by_hash, hash, first);
     list_remove(&lock->link);
-    if (list_holds(&lock->kind_link)) list_remove(&lock->kind_link);
     pool_give(&named->locks, lock);
 }
 
@@ -140,7 +112,6 @@ static void entry_set_holder(struct shard *shard, struct named_lock_entry *lock,
                             .named_lock = {holder.incarnation, holder.owner, name_of(lock)}};
     lock->holder = holder;
     lock->position = named->position = replica_append(shard, &record, out);
-    if (entry_is_unlogged(lock)) list_remove(&lock->kind_link);
     list_remove(&lock->link); /* it may be listed among the locks of dead SQL daemons */
     list_push_last(&named->held, &lock->link);
 }
@@ -150,12 +121,13 @@ enum status named_lock_apply(struct shard *shard, struct slice name, struct name
     bool is_own_record = system_is_serving(shard);
     if (name.size == 0 || name.size > NAMED_LOCK_BYTES_MAX) return STATUS_CORRUPT;
     if (!is_own_record && PLANTED(FORGET_NAMED_LOCKS)) return STATUS_OK;
-    struct named_lock_entry *lock = entry_of(named, name);
+    struct named_lock_entry *lock = entry_find(named, name);
+    if (lock == NULL) lock = entry_add(named, name);
     if (lock == NULL) return STATUS_CORRUPT; /* no primary logs more locks than its table holds */
     lock->applied_holder = holder;
     if (!is_own_record) lock->holder = holder;
     bool is_last_record = lock->position <= shard->log.applied + 1;
-    if (lock->holder.incarnation == 0 && is_last_record) entry_remove(named, lock);
+    if (holder.incarnation == 0 && is_last_record) entry_remove(named, lock);
     return STATUS_OK;
 }
 
@@ -177,74 +149,6 @@ void named_lock_items(const struct named_locks *named, struct buffer *items) {
 void named_lock_forget(struct named_locks *named) {
     LIST_EACH(link, &named->held)
     entry_remove(named, CONTAINER_OF(link, struct named_lock_entry, link));
-}
-
-/* ---- unlogged locks (X14a) ---- */
-
-/* Returns the marker that the daemon holds, or NULL. Its position is 0 if an earlier primary has
- * logged it. */
-static struct named_lock_entry *marker_find(const struct named_locks *named, uint32_t incarnation) {
-    LIST_EACH(link, &named->markers) {
-        struct named_lock_entry *marker = CONTAINER_OF(link, struct named_lock_entry, kind_link);
-        if (marker->holder.incarnation == incarnation) return marker;
-    }
-    return NULL;
-}
-
-/* Logs a marker for the daemon, unless it has one or the table of locks is half full. */
-static void marker_take(struct shard *shard, uint32_t incarnation, struct effects *out) {
-    struct named_locks *named = &shard->system->named;
-    uint8_t name[MARKER_BYTES] = MARKER_PREFIX;
-    if (marker_find(named, incarnation) != NULL || named->locks.count >= NAMED_LOCKS_MAX / 2)
-        return;
-    store_le32(name + MARKER_BYTES - sizeof incarnation, incarnation);
-    struct named_lock_entry *marker = entry_of(named, slice_of(name, sizeof name));
-    if (marker != NULL) entry_set_holder(shard, marker, (struct named_holder){incarnation, 0}, out);
-}
-
-/* Returns whether the name may have a holder of which this primary knows nothing (NAMED-LOCK-5). */
-static bool name_is_in_doubt(const struct named_locks *named, struct slice name) {
-    LIST_EACH(link, &named->markers) {
-        if (CONTAINER_OF(link, struct named_lock_entry, kind_link)->position == 0)
-            return entry_find(named, name) == NULL && !PLANTED(IGNORE_UNLOGGED);
-    }
-    return false;
-}
-
-/* Gives a lock to the sender of a request, and returns the check that the reply needs. */
-static enum answer_check entry_grant(struct shard *shard, struct named_lock_entry *lock,
-                                     const struct named_request *request, struct effects *out) {
-    struct named_locks *named = &shard->system->named;
-    const struct named_lock_entry *marker = marker_find(named, request->from.incarnation);
-    if (!request->may_be_unlogged || marker == NULL || marker->position == 0) {
-        entry_set_holder(shard, lock, request->from, out);
-        return ANSWER_NOW;
-    }
-    if (!entry_is_unlogged(lock)) {
-        if (lock->holder.incarnation != 0) /* NAMED-LOCK-4 */
-            entry_set_holder(shard, lock, (struct named_holder){0}, out);
-        list_push_last(&named->unlogged, &lock->kind_link);
-    }
-    lock->holder = request->from;
-    list_remove(&lock->link); /* it may be listed among the locks of dead SQL daemons */
-    list_push_last(&named->held, &lock->link);
-    /* The marker keeps the next primary from granting the name, so a stale lease is harmless. */
-    return ANSWER_UNDER_LEASE;
-}
-
-/* Frees a lock that has no waiter. The entry stays until its last record is applied. */
-static void entry_free(struct shard *shard, struct named_lock_entry *lock, struct effects *out) {
-    struct named_locks *named = &shard->system->named;
-    if (!entry_is_unlogged(lock)) {
-        entry_set_holder(shard, lock, (struct named_holder){0}, out);
-    } else if (lock->position <= shard->log.applied) {
-        entry_remove(named, lock);
-    } else {
-        lock->holder = (struct named_holder){0};
-        list_remove(&lock->kind_link);
-        list_remove(&lock->link);
-        list_push_last(&named->held, &lock->link);
-    }
 }
 
 /* ---- answers ---- */
@@ -333,11 +237,12 @@ static void daemon_remove(struct named_locks *named, struct named_daemon *daemon
 void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, struct effects *out) {
     struct list_link *link = list_first(&lock->waiters);
     if (link == NULL) {
-        entry_free(shard, lock, out);
+        entry_set_holder(shard, lock, (struct named_holder){0}, out);
         return;
     }
     struct named_request *waiter = CONTAINER_OF(link, struct named_request, link);
-    waiter_end(&shard->system->named, waiter, STATUS_OK, entry_grant(shard, lock, waiter, out));
+    entry_set_holder(shard, lock, waiter->from, out);
+    waiter_end(&shard->system->named, waiter, STATUS_OK, ANSWER_NOW);
 }
 
 /* Returns whether waiting for the lock would close a cycle (NAMED-LOCK-3). A session waits for one
@@ -377,9 +282,8 @@ static void waiter_begin(struct shard *shard, struct named_request *request,
 static void on_get(struct shard *shard, struct named_request *request, const struct named_lock *ask,
                    struct effects *out) {
     struct named_locks *named = &shard->system->named;
-    request->may_be_unlogged = ask->named_lock_kind == NAMED_LOCK_GET_UNLOGGED;
-    if (request->may_be_unlogged) marker_take(shard, ask->incarnation, out);
-    struct named_lock_entry *lock = entry_of(named, ask->name);
+    struct named_lock_entry *lock = entry_find(named, ask->name);
+    if (lock == NULL) lock = entry_add(named, ask->name);
     bool is_taken = lock != NULL && lock->holder.incarnation != 0;
     if (is_taken && ask->wait_ms != 0 && !would_wait_for_itself(named, lock, request->from)) {
         waiter_begin(shard, request, lock, ask->wait_ms);
@@ -390,9 +294,9 @@ static void on_get(struct shard *shard, struct named_request *request, const str
     if (lock == NULL) {
         request_answer(named, request, STATUS_FULL, ANSWER_AFTER_CHECK);
     } else if (!is_taken) {
-        request_answer(named, request, STATUS_OK, entry_grant(shard, lock, request, out));
+        entry_set_holder(shard, lock, request->from, out);
+        request_answer(named, request, STATUS_OK, ANSWER_NOW);
     } else if (holder_equal(lock->holder, request->from)) {
-        if (entry_is_unlogged(lock)) entry_grant(shard, lock, request, out);
         request_answer(named, request, STATUS_OK, ANSWER_AFTER_CHECK);
     } else {
         request_answer(named, request, ask->wait_ms == 0 ? STATUS_LOCK_TIMEOUT : STATUS_DEADLOCK,
@@ -412,29 +316,6 @@ static void on_release(struct shard *shard, struct named_request *request, struc
     request_answer(named, request, STATUS_OK, is_holder ? ANSWER_NOW : ANSWER_AFTER_CHECK);
 }
 
-static void on_log(struct shard *shard, struct named_request *request, struct slice name,
-                   struct effects *out) {
-    struct named_locks *named = &shard->system->named;
-    struct named_lock_entry *lock = entry_of(named, name);
-    if (lock != NULL && (lock->holder.incarnation == 0 ||
-                         (entry_is_unlogged(lock) && holder_equal(lock->holder, request->from))))
-        entry_set_holder(shard, lock, request->from, out);
-    request_answer(named, request, lock == NULL ? STATUS_FULL : STATUS_OK, ANSWER_AFTER_CHECK);
-}
-
-/* Frees the daemon's marker. Grants whose replies are still on their way are logged first. */
-static void on_all_logged(struct shard *shard, struct named_request *request, struct effects *out) {
-    struct named_locks *named = &shard->system->named;
-    LIST_EACH(link, &named->unlogged) {
-        struct named_lock_entry *lock = CONTAINER_OF(link, struct named_lock_entry, kind_link);
-        if (lock->holder.incarnation == request->from.incarnation)
-            entry_set_holder(shard, lock, lock->holder, out);
-    }
-    struct named_lock_entry *marker = marker_find(named, request->from.incarnation);
-    if (marker != NULL) entry_free(shard, marker, out);
-    request_answer(named, request, STATUS_OK, marker != NULL ? ANSWER_NOW : ANSWER_AFTER_CHECK);
-}
-
 static void on_is_used(struct named_locks *named, struct named_request *request,
                        struct slice name) {
     const struct named_lock_entry *lock = entry_find(named, name);
@@ -447,7 +328,7 @@ static void on_is_used(struct named_locks *named, struct named_request *request,
 static enum status request_admit(struct shard *shard, const struct message *message) {
     const struct named_lock *ask = &message->named_lock;
     if (ask->name.size == 0 || ask->name.size > NAMED_LOCK_BYTES_MAX || ask->incarnation == 0 ||
-        ask->named_lock_kind < NAMED_LOCK_GET || ask->named_lock_kind > NAMED_LOCK_ALL_LOGGED)
+        ask->named_lock_kind < NAMED_LOCK_GET || ask->named_lock_kind > NAMED_LOCK_IS_USED)
         return STATUS_INVALID;
     if (named_lock_daemon_is_dead(shard, ask->incarnation)) return STATUS_ABORTED;
     struct named_daemon *daemon = daemon_of(&shard->system->named, ask->incarnation);
@@ -455,11 +336,7 @@ static enum status request_admit(struct shard *shard, const struct message *mess
         return STATUS_BUSY; /* a later request has overtaken this one (NAMED-LOCK-2) */
     if (ask->sequence == daemon->sequence_max) return STATUS_END;
     daemon->sequence_max = ask->sequence;
-    const bool needs_holder = ask->named_lock_kind == NAMED_LOCK_GET ||
-                              ask->named_lock_kind == NAMED_LOCK_GET_UNLOGGED ||
-                              ask->named_lock_kind == NAMED_LOCK_IS_USED;
-    return needs_holder && name_is_in_doubt(&shard->system->named, ask->name) ? STATUS_BUSY
-                                                                              : STATUS_OK;
+    return STATUS_OK;
 }
 
 void named_lock_on_request(struct shard *shard, const struct message *message,
@@ -479,13 +356,10 @@ void named_lock_on_request(struct shard *shard, const struct message *message,
     }
     request->header = message->header;
     request->from = (struct named_holder){ask->incarnation, ask->owner};
-    switch (ask->named_lock_kind) {
-    case NAMED_LOCK_GET_UNLOGGED:
+    switch ((enum named_lock_kind)ask->named_lock_kind) {
     case NAMED_LOCK_GET: on_get(shard, request, ask, out); break;
     case NAMED_LOCK_RELEASE: on_release(shard, request, ask->name, out); break;
     case NAMED_LOCK_IS_USED: on_is_used(named, request, ask->name); break;
-    case NAMED_LOCK_LOG: on_log(shard, request, ask->name, out); break;
-    case NAMED_LOCK_ALL_LOGGED: on_all_logged(shard, request, out); break;
     }
     answers_send(shard, out);
 }

@@ -74,10 +74,9 @@ struct named_holder {
 };
 
 struct named_lock_entry {
-    struct list_link link;      /* in `held` or `abandoned` */
-    struct list_link kind_link; /* in `unlogged` or `markers`, or in no list */
+    struct list_link link; /* in `held` or `abandoned` */
     struct named_lock_entry *next_hash;
-    /* the holder according to the last appended record (NAMED-LOCK-1) or unlogged grant */
+    /* the holder according to the last appended record (NAMED-LOCK-1) */
     struct named_holder holder;
     /* the holder according to the last applied record, as checkpoints store it */
     struct named_holder applied_holder;
@@ -91,9 +90,7 @@ struct named_locks {
     struct pool locks;
     struct map by_hash; /* hash of the name -> chain of entries */
     struct list held;
-    struct list markers; /* the entries that mark a SQL daemon with unlogged locks (X14a) */
     /* Only the primary uses the remaining fields. */
-    struct list unlogged; /* the locks that have a holder, although the log has them as free */
     struct pool requests, daemon_pool;
     struct list answers, daemons;
     struct deadline_heap deadlines; /* the timeouts of waiting requests */

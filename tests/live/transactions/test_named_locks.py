@@ -88,18 +88,3 @@ def test_a_restart_frees_the_locks():
         assert value(holder, "GET_LOCK('job', 0)") == 1, "the lock is not free"
         cluster.restart()
         assert value(connect(cluster.port), "GET_LOCK('job', 50)") == 1, "the lock has outlived its server"
-
-
-@pytest.mark.parametrize("fault", [killed, Cluster.paused])
-def test_frequent_locks_outlast_the_system_primary(cluster, fault):
-    """The last locks are granted without a record, just before the primary fails (X14a)."""
-    wait_until(lambda: system_shard(cluster)[1] == 2)
-    holder, other = (connect(port) for port in cluster.sql_ports())
-    primary, names = system_shard(cluster)[0], [f"frequent{number}" for number in range(50)]
-    assert run(holder, "SELECT " + ", ".join(f"GET_LOCK('{name}', 0)" for name in names))[0] == (1,) * len(names)
-    assert value(holder, f"RELEASE_LOCK('{names[-1]}')") == 1
-    with fault(cluster, primary):
-        granted = [name for name in reversed(names) if value(other, f"GET_LOCK('{name}', 0)") == 1]
-        assert granted == names[-1:], "a lock has two holders, or was not released"
-        assert value(holder, "RELEASE_ALL_LOCKS()") == len(names) - 1, "the holder has lost a lock"
-    run(other, "DO RELEASE_ALL_LOCKS()")

@@ -3,7 +3,6 @@
 
 #include "cluster/named_locks.h"
 #include "tests/unit/cluster/fixture.h"
-#include "wire/unlogged_lock.h"
 
 #define NAME SLICE_LITERAL("job")
 
@@ -119,90 +118,6 @@ static bool drops_beats_of_holder(struct test_cluster *test_cluster,
 Test(named_lock, a_holder_whose_daemon_is_declared_dead_is_cancelled) {
     struct contest contest;
     contest_open(&contest);
-    contest.test_cluster->drops = drops_beats_of_holder;
-    test_cluster_run_fibers(contest.test_cluster, 10000000);
-    cr_assert(contest.owner.has_lost);
-    test_cluster_close(contest.test_cluster);
-}
-
-/* ---- unlogged locks (X14a) ---- */
-
-static bool counts_records(struct test_cluster *test_cluster, const struct message *message) {
-    if (message->header.kind == MESSAGE_APPEND)
-        *(uint32_t *)test_cluster->drops_argument += message->append.record_count;
-    return false;
-}
-
-static void take_briefly(struct test_cluster_fiber *fiber, uint32_t count) {
-    struct named_lock_owner owner;
-    named_lock_owner_open(&owner, 9, &fiber->waiter);
-    for (uint32_t i = 0; i < count; i++) {
-        CHECK(cluster_named_lock_get(fiber->cluster, &owner, SLICE_LITERAL("x"), 0) == STATUS_OK);
-        CHECK(cluster_named_lock_release(fiber->cluster, &owner, SLICE_LITERAL("x")) == STATUS_OK);
-    }
-}
-
-static void take_often(struct test_cluster_fiber *fiber) { take_briefly(fiber, 200); }
-
-Test(named_lock, frequent_locks_write_few_records) {
-    struct test_cluster *test_cluster = test_cluster_open(&pair);
-    uint32_t record_count = 0;
-    test_cluster->drops = counts_records;
-    test_cluster->drops_argument = &record_count;
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, take_often, NULL);
-    test_cluster_run_for(test_cluster, 500000);
-    cr_assert_lt(record_count, 40);
-    test_cluster_close(test_cluster);
-}
-
-static void hold_unlogged(struct test_cluster_fiber *fiber) {
-    take_briefly(fiber, 1);
-    hold(fiber);
-}
-
-static bool drops_logging(struct test_cluster *test_cluster, const struct message *message) {
-    (void)test_cluster;
-    return message->header.kind == MESSAGE_NAMED_LOCK &&
-           message->named_lock.named_lock_kind == NAMED_LOCK_LOG;
-}
-
-/* Lets the system shard fail over while the holder's lock is in no log. */
-static void contest_open_unlogged(struct contest *contest) {
-    struct test_cluster *test_cluster = contest->test_cluster = test_cluster_open(&pair);
-    test_cluster->drops = drops_logging;
-    contest->holder =
-        test_cluster_spawn(test_cluster, NODE_SQL_FIRST, hold_unlogged, &contest->owner);
-    test_cluster_run_for(test_cluster, 100000);
-    contest->waiter = test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, wait_for_lock, NULL);
-    for (uint16_t i = 0; i < pair.storage_nodes; i++) {
-        test_cluster_kill(test_cluster, (uint16_t)(NODE_STORAGE_FIRST + i));
-        test_cluster_run_for(test_cluster, 1000000);
-        test_cluster_start(test_cluster, (uint16_t)(NODE_STORAGE_FIRST + i));
-        test_cluster_run_for(test_cluster, 1000000);
-    }
-    cr_assert(!contest->holder->is_done && !contest->waiter->is_done);
-}
-
-static void take_once(struct test_cluster_fiber *fiber) { take_briefly(fiber, 1); }
-
-Test(named_lock, a_new_primary_waits_for_unlogged_locks_without_a_time_limit) {
-    struct contest contest;
-    contest_open_unlogged(&contest);
-    contest.test_cluster->drops = NULL;
-    reconnect_holder(contest.test_cluster);
-    const struct test_cluster_fiber *other =
-        test_cluster_spawn(contest.test_cluster, NODE_SQL_FIRST + 1, take_once, NULL);
-    test_cluster_run_for(contest.test_cluster, 200000);
-    cr_assert(other->is_done && !contest.waiter->is_done);
-    waiter_cancel(&contest.holder->waiter, CANCEL_CONNECTION);
-    test_cluster_run_fibers(contest.test_cluster, 1000000);
-    cr_assert(!contest.owner.has_lost);
-    test_cluster_close(contest.test_cluster);
-}
-
-Test(named_lock, the_unlogged_locks_of_a_dead_daemon_are_freed) {
-    struct contest contest;
-    contest_open_unlogged(&contest);
     contest.test_cluster->drops = drops_beats_of_holder;
     test_cluster_run_fibers(contest.test_cluster, 10000000);
     cr_assert(contest.owner.has_lost);
