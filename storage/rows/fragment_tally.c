@@ -10,6 +10,7 @@
  */
 #include "storage/rows/fragment_tally.h"
 
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "row/table/expiry.h"
 #include "row/type/temporal.h"
@@ -133,7 +134,7 @@ bool fragment_tally_at(struct fragment *fragment, const struct version_view *vie
     if (view->snapshot < tally->known_from || fragment->residency == RESIDENCY_BULK) return false;
     memcpy(groups_out, tally->groups, sizeof tally->groups);
     for (uint32_t i = 0; i < RECENT_COUNT && tally->timestamp_max > view->snapshot; i++)
-        if (tally->recent[i].timestamp > view->snapshot)
+        if (tally->recent[i].timestamp > view->snapshot && !PLANTED(TALLY_LATER_COMMITS))
             group_tally_add(&groups_out[tally->recent[i].group], tally->recent[i].added, -1);
     return view->writer == WRITER_NONE || add_own_writes(fragment, view, groups_out);
 }
