@@ -21,7 +21,6 @@
 #include "sql/catalog/privilege.h"
 #include "sql/common/engine.h"
 #include "sql/ddl/replica.h"
-#include "sql/ddl/spatial.h"
 
 #define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */
 

@@ -217,6 +217,15 @@ MUST_USE enum status ddl_spatial_check_change(const struct ddl_table *table, uin
 /* Checks the spatial keys of the finished table, because ALTER TABLE can change the columns of
  * existing keys. */
 MUST_USE enum status ddl_spatial_check(const struct ddl_table *table);
+/* Gives the SPATIAL keys of `table`, which was loaded from `stored`, the form for editing. */
+void ddl_spatial_keys_open(struct ddl_table *table, const struct table_definition *stored);
+/* Treats the keys without entries as new ones, so that they get entries if they can. */
+void ddl_spatial_keys_renew(struct ddl_table *table);
+/* Adds the hidden columns of new keys and updates those of the others. A key whose spatial column
+ * was dropped is dropped too. */
+void ddl_spatial_keys_refresh(struct ddl_table *table);
+/* Returns an index in its stored form. */
+struct index_definition ddl_spatial_key_stored(struct index_definition index);
 /* Applies an ALTER TABLE action that adds, changes or drops columns. */
 MUST_USE enum status ddl_columns_alter(struct ddl_alter *alter, const struct ast_alter *action);
 /* Returns the position of the first column that the expression `text` reads and whose byte in

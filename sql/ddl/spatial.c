@@ -1,13 +1,15 @@
 /* spatial.c: the rules for spatial columns and SPATIAL keys in CREATE and ALTER TABLE.
  *
+ * While a table is edited, each SPATIAL key has the kind INDEX_SPATIAL, and its first part is the
+ * spatial column. A key that has entries has a second part, which is its hidden column of cells
+ * (row/table/spatial_key.h).
+ *
  *   (DDL-SPATIAL-1) A new key gets entries if its column has an SRID, without which MySQL does not
  *       search it either, and if every SQL daemon can compute cells (FORMAT_LEVEL_0_12). Otherwise
  *       only its definition is kept, and a warning says so.
  *   (DDL-SPATIAL-2) An existing key without entries gets them only by FORCE, because any other
  *       ALTER TABLE would unexpectedly rebuild the table.
  */
-#include "sql/ddl/spatial.h"
-
 #include "cluster/cluster.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ndb.h"

@@ -21,7 +21,6 @@
 #include "sql/ddl/ndb_comment.h"
 #include "sql/ddl/replica.h"
 #include "sql/ddl/ring.h"
-#include "sql/ddl/spatial.h"
 #include "sql/expr/node.h"
 #include "sql/query/transaction.h"
 

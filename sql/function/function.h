@@ -63,6 +63,10 @@ bool function_is_of_vectors(const struct function *function);
 bool function_vector_takes(const struct function *function, struct expr *const *args,
                            uint32_t count);
 
+/* Returns whether the function is a predicate that is never true of two geometries whose bounding
+ * boxes are apart. */
+bool function_needs_contact(const struct function *function);
+
 /* A cache of compiled regular expressions for one execution of a statement. It holds the patterns
  * that are the same for all rows. regexps_close must be called, because ICU allocates outside the
  * arena. */

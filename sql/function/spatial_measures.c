@@ -1,6 +1,4 @@
 /* spatial_measures.c: spatial measurements and predicates, such as ST_Distance and ST_Contains. */
-#include "sql/function/spatial_measures.h"
-
 #include <math.h>
 
 #include "sql/expr/geometry/args.h"
@@ -238,16 +236,7 @@ static enum status eval_relation(const struct expr *expr, struct eval_context *c
         *out = value_of_int(1);
         return STATUS_OK;
     }
-    if (spatial_args_are_apart(&call)) {
-        *out = value_of_int(predicate == PREDICATE_DISJOINT);
-        return STATUS_OK;
-    }
     if (!build_shapes(&call, shapes)) return spatial_status(&call);
-    if (predicate == PREDICATE_WITHIN || predicate == PREDICATE_CONTAINS) {
-        const size_t inner = predicate == PREDICATE_CONTAINS;
-        *out = value_of_int(relate_within(&shapes[inner], &shapes[1 - inner]));
-        return spatial_status(&call);
-    }
     struct spatial_relation relation = {0};
     if (predicate == PREDICATE_INTERSECTS || predicate == PREDICATE_DISJOINT)
         relation.intersects = relate_intersects(&shapes[0], &shapes[1]);

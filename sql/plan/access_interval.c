@@ -6,7 +6,7 @@
  *     c < e, c BETWEEN e AND f, ..     one range
  *     c LIKE 'abc%'                    one range
  *     e MEMBER OF (c) and the like     points, of the array part of a multi-valued index
- *     ST_Contains(e, g) and the like   ranges, of the cells of a SPATIAL key (access_area.h)
+ *     ST_Contains(e, g) and the like   ranges, of the cells of a SPATIAL key
  *     any of these OR any of these     the list of both, when all are about the same column
  *     ? IS NULL OR any of these        also all values, if the constant is true
  *     c <> e, c NOT IN (e, ..)         the ranges between the values
@@ -39,13 +39,14 @@
  */
 #include "sql/plan/access_interval.h"
 
+#include "row/table/spatial_key.h"
 #include "row/text/collation.h"
 #include "sql/bind/bound.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/expr/node.h"
-#include "sql/plan/access_area.h"
+#include "sql/function/function.h"
 
 /* ---- one conjunct ---- */
 
@@ -402,9 +403,18 @@ static bool find_elements(const struct access_input *input, const struct expr *e
     return false;
 }
 
+/* An interval of a column of cells has no bounds. Its `low` and `high` are two copies of the
+ * geometry that the rows must touch, which each execution covers with ranges of cells. */
 static bool find_area(const struct access_input *input, const struct expr *expr, uint32_t column,
                       struct found *found) {
-    const struct expr *area = access_area_of(input, expr, column);
+    const uint32_t source = spatial_key_source(input->base->definition, (uint16_t)column);
+    if (source == column || !function_needs_contact(expr->function)) return false;
+    const struct expr *area = NULL;
+    for (uint32_t i = 0; i < 2 && area == NULL; i++) {
+        const struct expr *arg = expr->args[i];
+        if (arg->kind == EXPR_COLUMN && arg->table == input->table && arg->column == source)
+            area = expr->args[1 - i];
+    }
     if (area == NULL || !is_known(area, input)) return false;
     found->is_exact = false;
     found_add(found, input,

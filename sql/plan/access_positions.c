@@ -7,6 +7,8 @@
  *   (ACCESS-POSITIONS-1) A NULL bound matches no row, except in IS NULL and <=>.
  *   (ACCESS-POSITIONS-2) Bounds are converted to the column's type. If the conversion changes the
  *       value, the direction of the change decides whether the bound is open or closed (ACCESS-2).
+ *   (ACCESS-POSITIONS-3) A SPATIAL key changes no error or warning. If the geometry raises one, or
+ *       the predicate would refuse it, the whole index is read, and the filter reports it.
  */
 #include "base/abbreviated_sort.h"
 #include "base/codec/base64.h"
@@ -18,9 +20,12 @@
 #include "row/type/temporal.h"
 #include "sql/bind/bound.h"
 #include "sql/expr/full_text.h"
+#include "sql/expr/geometry/cell.h"
+#include "sql/expr/in_set.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"
-#include "sql/plan/access_area.h"
+
+static const struct key_bounds all_keys = {.low_kind = KEY_BOUND_OPEN, .high_kind = KEY_BOUND_OPEN};
 
 #define POINTS_A_TURN 512
 /* How date and time bounds are converted, regardless of sql_mode. Invalid dates are allowed,
@@ -237,8 +242,7 @@ static enum status add_between(struct maker *maker, uint32_t part,
     if (status != STATUS_OK) {
         /* A bound is a string longer than the column. Read all keys that match the earlier parts,
          * and leave the condition to the filter. */
-        struct key_bounds open = {.low_kind = KEY_BOUND_OPEN, .high_kind = KEY_BOUND_OPEN};
-        status = key_range_between(maker->keys, &equal, &open, maker->arena, &range);
+        status = key_range_between(maker->keys, &equal, &all_keys, maker->arena, &range);
     }
     if (status != STATUS_OK) return status;
     struct access_position position = {range.lower, range.upper, range.upper.size == 0};
@@ -482,13 +486,27 @@ static enum status add_except(struct maker *maker, uint32_t part, const struct e
     return status;
 }
 
+/* Adds the ranges of cells that cover a geometry. */
 static enum status add_area(struct maker *maker, uint32_t part, const struct expr *area) {
     const struct table_definition *table = maker->path->table->definition;
     const uint16_t source =
         spatial_key_source(table, table->indexes[maker->path->index].parts[part].column);
+    struct eval_context *context = maker->context;
+    struct diagnostics raised, *const reported = context->diagnostics;
+    struct value value;
+    /* A subquery or a stored function has effects that cannot be taken back. */
+    const bool is_trial = (area->flags & (EXPR_HAS_SUBQUERY | EXPR_WAITS)) == 0;
+    diagnostics_open(&raised, maker->arena, 0);
+    if (is_trial) context->diagnostics = &raised;
+    enum status status = in_sets_eval_once(area, context, &value);
+    context->diagnostics = reported;
+    const bool is_quiet = status == STATUS_OK && raised.warning_count == 0;
+    if ((status != STATUS_OK && !is_trial) || (is_quiet && value_is_null(&value))) return status;
+    struct geometry_work work = {.arena = maker->arena, .waiter = context->waiter};
     struct cell_cover cover;
-    enum status status =
-        access_area_cover(area, &table->columns[source].type, maker->context, maker->arena, &cover);
+    if (!is_quiet || value.kind != VALUE_STRING ||
+        !cell_cover(&work, value_slice(&value), &table->columns[source].type, &cover))
+        return add_between(maker, part, &all_keys); /* ACCESS-POSITIONS-3 */
     for (uint32_t i = 0; status == STATUS_OK && i < cover.count; i++) {
         const struct key_bounds bounds = {
             .low = value_of_binary(slice_of(cover.ranges[i].low.bytes, CELL_BYTES)),

@@ -1,6 +1,5 @@
 sources = files(
     'access.c',
-    'access_area.c',
     'access_interval.c',
     'access_positions.c',
     'automatic_index.c',

@@ -3,7 +3,6 @@
 
 #include <math.h>
 
-#include "sql/expr/geometry/cell.h"
 #include "sql/expr/geometry/measure.h"
 #include "sql/expr/in_set.h"
 
@@ -11,10 +10,8 @@
 struct prepared_geometry {
     struct arena *arena;
     struct spatial_value value;
-    struct shape shape;       /* It has no elements until a function needs it. */
-    struct box box;           /* It is empty until a function needs it. */
-    struct grid_box grid_box; /* It is valid if has_grid_box is set. */
-    bool has_grid_box;
+    struct shape shape; /* It has no elements until a function needs it. */
+    struct box box;     /* It is empty until a function needs it. */
 };
 
 struct spatial_call spatial_call_of(const struct expr *expr, struct eval_context *context) {
@@ -167,9 +164,6 @@ static enum status read_geometry(struct spatial_call *call, size_t arg, char let
     memo->derived = value->prepared = arena_new(memo->arena, struct prepared_geometry);
     *value->prepared =
         (struct prepared_geometry){.arena = memo->arena, .value = *value, .box = box_empty()};
-    value->prepared->has_grid_box =
-        srs_is_geographic(value->srs) &&
-        cell_box_of(&call->work, value->srs, &value->paths, &value->prepared->grid_box);
     return spatial_status(call);
 }
 
@@ -208,20 +202,6 @@ struct box spatial_box(struct spatial_call *call, uint32_t arg) {
     const struct box box = measure_box(&call->work, value->srs, &value->paths);
     if (prepared != NULL && call->work.status == STATUS_OK) prepared->box = box;
     return box;
-}
-
-bool spatial_args_are_apart(struct spatial_call *call) {
-    struct grid_box boxes[2];
-    if (!srs_is_geographic(call->values[0].srs)) return false;
-    for (size_t i = 0; i < ARRAY_COUNT(boxes); i++) {
-        const struct spatial_value *value = &call->values[i];
-        if (value->prepared != NULL) boxes[i] = value->prepared->grid_box;
-        if (value->prepared != NULL
-                ? !value->prepared->has_grid_box
-                : !cell_box_of(&call->work, value->srs, &value->paths, &boxes[i]))
-            return false;
-    }
-    return cell_boxes_are_apart(&boxes[0], &boxes[1]);
 }
 
 /* ---- results ---- */

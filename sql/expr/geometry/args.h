@@ -42,9 +42,6 @@ static inline bool spatial_has_empty_arg(const struct spatial_call *call) {
  * Those of a constant `p` argument are computed once. The first returns false like shape_build. */
 MUST_USE bool spatial_shape(struct spatial_call *call, uint32_t arg, struct shape *out);
 struct box spatial_box(struct spatial_call *call, uint32_t arg);
-/* Returns true only if both arguments are geographic and certainly disjoint. This spares the
- * trigonometry of their shapes. */
-bool spatial_args_are_apart(struct spatial_call *call);
 /* Decodes an evaluated argument as a geometry, without checking its SRID or its coordinate range.
  */
 MUST_USE enum status spatial_decode(struct spatial_call *call, const struct value *value,

@@ -45,6 +45,11 @@
 #define WIDTH_DEGREES_MAX 120
 #define ROUNDING_STEPS    16 /* Covers the rounding errors of predicates on an ellipsoid. */
 
+/* A box on the grid, or in the cells of one level. Both corners belong to it. */
+struct grid_box {
+    uint64_t low_x, low_y, high_x, high_y;
+};
+
 /* ---- boxes ---- */
 
 /* Maps a finite coordinate to the grid. A larger coordinate never gets a smaller result. */
@@ -77,22 +82,6 @@ static bool box_take_bulge(const struct srs *srs, struct grid_box *box_io) {
     return true;
 }
 
-bool cell_box_of(struct geometry_work *work, const struct srs *srs,
-                 const struct geometry_paths *paths, struct grid_box *out) {
-    if (paths->count == 0 || !geometry_is_well_formed(work, paths)) return false;
-    const struct box box = measure_extent(work, paths);
-    if (work->status != STATUS_OK) return false;
-    *out = (struct grid_box){grid_of(box.low.x), grid_of(box.low.y), grid_of(box.high.x),
-                             grid_of(box.high.y)};
-    return !srs_is_geographic(srs) || box_take_bulge(srs, out);
-}
-
-bool cell_boxes_are_apart(const struct grid_box *a, const struct grid_box *b) {
-    const struct grid_box near = box_grown(*a, ROUNDING_STEPS, ROUNDING_STEPS);
-    return near.high_x < b->low_x || b->high_x < near.low_x || near.high_y < b->low_y ||
-           b->high_y < near.low_y;
-}
-
 /* Finds a box around a value, and returns its reference system. Returns NULL if the value has no
  * reliable box (CELL-2). */
 static const struct srs *box_of_value(struct geometry_work *work, struct slice value,
@@ -102,7 +91,12 @@ static const struct srs *box_of_value(struct geometry_work *work, struct slice v
     if (!geometry_decode(work, value, &geometry, &srid)) return NULL;
     const struct srs *srs = srs_find(srid);
     const struct geometry_paths paths = geometry_flatten(work, &geometry);
-    return srs != NULL && cell_box_of(work, srs, &paths, box_out) ? srs : NULL;
+    if (srs == NULL || paths.count == 0 || !geometry_is_well_formed(work, &paths)) return NULL;
+    const struct box box = measure_extent(work, &paths);
+    if (work->status != STATUS_OK) return NULL;
+    *box_out = (struct grid_box){grid_of(box.low.x), grid_of(box.low.y), grid_of(box.high.x),
+                                 grid_of(box.high.y)};
+    return !srs_is_geographic(srs) || box_take_bulge(srs, box_out) ? srs : NULL;
 }
 
 /* ---- cells ---- */

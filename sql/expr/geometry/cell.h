@@ -4,20 +4,9 @@
 
 #include "row/table/spatial_key.h"
 #include "sql/expr/geometry/geometry.h"
-#include "sql/expr/geometry/srs.h"
 
 /* The internal function that computes the hidden column of a SPATIAL key. */
 #define CELL_FUNCTION "SPATIAL_CELL"
-
-/* A box on the grid of cells. Both corners belong to it. */
-struct grid_box {
-    uint64_t low_x, low_y, high_x, high_y;
-};
-/* Finds a box around a geometry, without trigonometry. Returns false if it has no reliable one. */
-MUST_USE bool cell_box_of(struct geometry_work *work, const struct srs *srs,
-                          const struct geometry_paths *paths, struct grid_box *out);
-/* Returns whether no predicate can find a contact between the geometries of two such boxes. */
-bool cell_boxes_are_apart(const struct grid_box *a, const struct grid_box *b);
 
 /* Cells are ordered as their bytes are. */
 struct cell {

@@ -21,9 +21,8 @@
 
 /* An edge is cut into pieces where other edges meet it. Two cut positions that are closer than this
  * are the same point, computed in two ways. */
-#define PIECE_LENGTH_MIN  1e-12
-#define SAMPLE_STRIDE     64
-#define CLEARANCE_DEGREES 1e-6 /* far above the rounding errors of edges */
+#define PIECE_LENGTH_MIN 1e-12
+#define SAMPLE_STRIDE    64
 
 enum location { LOCATION_EXTERIOR, LOCATION_BOUNDARY, LOCATION_INTERIOR };
 
@@ -260,49 +259,15 @@ static struct spatial_relation walk_shape(const struct shape *own, const struct 
     return walk.relation;
 }
 
-static bool box_sticks_out(const struct box *box, const struct box *of) {
-    return box->low.x < of->low.x || box->high.x > of->high.x || box->low.y < of->low.y ||
-           box->high.y > of->high.y;
-}
-
-/* Returns whether `own` is certainly inside the polygons of `other`, because one vertex is and no
- * edge comes near. On an ellipsoid that saves most of the trigonometry of two walks. */
-static bool is_deep_inside(const struct shape *own, const struct shape *other) {
-    static const struct box seamless = {{-179, -89}, {179, 89}};
-    const struct coordinate low = own->boxes[1].low, high = own->boxes[1].high;
-    const struct box box = {{low.x - CLEARANCE_DEGREES, low.y - CLEARANCE_DEGREES},
-                            {high.x + CLEARANCE_DEGREES, high.y + CLEARANCE_DEGREES}};
-    if (!srs_is_geographic(own->srs) || own->dimension == 0 || own->is_collection ||
-        other->is_collection || box_sticks_out(&box, &seamless) || high.x - low.x > 90)
-        return false;
-    struct shape_search search = shape_search_of(other, box);
-    for (const struct element *element; (element = shape_next(&search)) != NULL;) {
-        const struct box near = edge_box(other->srs, &element->edge);
-        if (box_intersects(&near, &box)) return false;
-    }
-    return locate(other, own->elements[0].edge.from, &(struct cuts){0}) == LOCATION_INTERIOR;
-}
-
 struct spatial_relation relate_shapes(const struct shape *a, const struct shape *b) {
     if (!srs_is_geographic(a->srs) && !box_intersects(&a->boxes[1], &b->boxes[1]))
         return (struct spatial_relation){.shared_dimension = -1, .meets_exterior = {true, true}};
-    if (is_deep_inside(a, b)) return (struct spatial_relation){true, a->dimension, {false, true}};
-    if (is_deep_inside(b, a)) return (struct spatial_relation){true, b->dimension, {true, false}};
     const struct spatial_relation first = walk_shape(a, b), second = walk_shape(b, a);
     return (struct spatial_relation){
         .intersects = first.intersects || second.intersects,
         .shared_dimension = MAX(first.shared_dimension, second.shared_dimension),
         .meets_exterior = {first.meets_exterior[0] || second.meets_exterior[1],
                            first.meets_exterior[1] || second.meets_exterior[0]}};
-}
-
-bool relate_within(const struct shape *a, const struct shape *b) {
-    struct cuts cuts = {0};
-    if (is_deep_inside(a, b)) return true;
-    for (size_t i = 0; a->dimension > 0 && i < a->count && geometry_step(a->work); i++)
-        if (locate(b, a->elements[i].edge.from, &cuts) == LOCATION_EXTERIOR) return false;
-    const struct spatial_relation relation = relate_shapes(a, b);
-    return relation.shared_dimension >= 0 && !relation.meets_exterior[0];
 }
 
 /* ---- intersection and distance ---- */
@@ -370,6 +335,11 @@ double relate_distance(const struct shape *a, const struct shape *b) {
 static bool interiors_meet(double a_low, double a_high, double b_low, double b_high) {
     if (a_low == a_high && b_low == b_high) return a_low == b_low;
     return a_low < b_high && b_low < a_high;
+}
+
+static bool box_sticks_out(const struct box *box, const struct box *of) {
+    return box->low.x < of->low.x || box->high.x > of->high.x || box->low.y < of->low.y ||
+           box->high.y > of->high.y;
 }
 
 struct spatial_relation relate_boxes(const struct box *a, const struct box *b) {

@@ -14,8 +14,6 @@ struct spatial_relation {
 struct spatial_relation relate_shapes(const struct shape *a, const struct shape *b);
 /* Returns the same as relate_shapes(a, b).intersects, but ends at the first common point. */
 bool relate_intersects(const struct shape *a, const struct shape *b);
-/* Returns whether `a` is within `b`. It ends at the first vertex of `a` that is outside. */
-bool relate_within(const struct shape *a, const struct shape *b);
 /* Returns the least distance between two geometries, or HUGE_VAL if it overflows. */
 double relate_distance(const struct shape *a, const struct shape *b);
 /* Returns the relation of two bounding rectangles. As in MySQL, a box without width or height has
