@@ -21,8 +21,7 @@
  *       the TLB. So a heap may cut its first chunks from a slab of huge pages. They always return
  *       to the list of cached chunks, and the slab's size bounds the memory that this retains.
  *   (IO-MEMORY-7) Fresh pages cost more than the copy of a long value into them. A process with a
- *       budget therefore lets malloc keep a small share of it. It also keeps a few large chunks,
- *       until its resident memory is next measured, and only if that was well below the budget.
+ *       budget therefore lets malloc keep a small share of it.
  */
 #include "io/memory.h"
 
@@ -41,7 +40,7 @@
 
 #define BURST_BYTES (64 * MIB)
 
-enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024, SPARE_COUNT_MAX = 4 };
+enum { CHUNKS_KEPT_MAX = 512, STACKS_WARM = 64, STACKS_FREE_MAX = 1024 };
 
 #define LARGE_BYTES         (4 * MIB)
 #define DISCARDED_BYTES_MIN (256 * KIB)
@@ -58,50 +57,6 @@ static bool is_large(const struct heap *heap, size_t size) {
 
 static size_t large_size(size_t size) {
     return (size + MEMORY_ALIGNMENT_BYTES - 1) & ~(MEMORY_ALIGNMENT_BYTES - 1);
-}
-
-static struct {
-    pthread_mutex_t mutex;
-    struct spare_chunk {
-        void *memory;
-        size_t size;
-    } items[SPARE_COUNT_MAX];
-    uint32_t count;
-    size_t room_bytes;
-} spares = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* IO-MEMORY-7 */
-
-static void *large_take(size_t size) {
-    void *memory = NULL;
-    pthread_mutex_lock(&spares.mutex);
-    for (uint32_t i = 0; i < spares.count && memory == NULL; i++) {
-        if (spares.items[i].size != size) continue;
-        memory = spares.items[i].memory;
-        spares.items[i] = spares.items[--spares.count];
-        spares.room_bytes += size;
-    }
-    pthread_mutex_unlock(&spares.mutex);
-    return memory != NULL ? memory : memory_reserve(size);
-}
-
-static void large_give(void *memory, size_t size) {
-    pthread_mutex_lock(&spares.mutex);
-    const bool is_kept = spares.count < SPARE_COUNT_MAX && size <= spares.room_bytes;
-    if (is_kept) {
-        spares.items[spares.count++] = (struct spare_chunk){memory, size};
-        spares.room_bytes -= size;
-    }
-    pthread_mutex_unlock(&spares.mutex);
-    if (!is_kept) memory_release(memory, size);
-}
-
-/* Releases the spare chunks, and lets the next ones take up to room_bytes. */
-static void spares_reset(size_t room_bytes) {
-    pthread_mutex_lock(&spares.mutex);
-    for (uint32_t i = 0; i < spares.count; i++)
-        memory_release(spares.items[i].memory, spares.items[i].size);
-    spares.count = 0;
-    spares.room_bytes = room_bytes;
-    pthread_mutex_unlock(&spares.mutex);
 }
 
 static bool is_in_slab(const struct heap *heap, const void *chunk) {
@@ -128,7 +83,7 @@ static void *heap_take(struct chunk_source *source, size_t size) {
         heap->slab_used_bytes += SLAB_STRIDE_BYTES;
         return heap->slab + heap->slab_used_bytes - SLAB_STRIDE_BYTES;
     }
-    void *chunk = is_large(heap, size) ? large_take(large_size(size)) : malloc(size);
+    void *chunk = is_large(heap, size) ? memory_reserve(large_size(size)) : malloc(size);
     if (chunk == NULL) die_errno("cannot allocate %zu bytes", size);
     return chunk;
 }
@@ -147,7 +102,7 @@ static void heap_give(struct chunk_source *source, void *chunk, size_t size) {
     heap->given_bytes += size;
     heap->out_bytes -= size;
     if (is_large(heap, size)) {
-        large_give(chunk, large_size(size));
+        memory_release(chunk, large_size(size));
         return;
     }
     const bool is_kept = heap->free_count < CHUNKS_KEPT_MAX || is_in_slab(heap, chunk);
@@ -330,7 +285,6 @@ bool resident_watch_poll(struct resident_watch *watch, uint64_t now_us) {
         (void)mallopt(M_TRIM_THRESHOLD, (int)MIN(budget / MALLOC_KEPT_PART, BURST_BYTES / 2));
     }
     const uint64_t bytes = memory_resident_bytes();
-    spares_reset(MIN((budget - MIN(budget, bytes)) / 4, BURST_BYTES));
     is_at_budget = bytes > budget - (is_at_budget ? budget / RELIEF_PART : 0);
     watch->measure_us =
         now_us + MEASURE_US_MIN + (budget - MIN(budget, bytes)) / GROWTH_BYTES_PER_US;

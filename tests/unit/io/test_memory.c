@@ -58,23 +58,6 @@ Test(memory, a_long_value_has_a_chunk_of_its_own) {
     heap_close(&heap);
 }
 
-Test(memory, a_large_chunk_keeps_its_pages_until_the_next_measurement) {
-    struct resident_watch watch = {.budget_bytes = GIB};
-    (void)resident_watch_poll(&watch, 1);
-    if (watch.measure_us == UINT64_MAX) return; /* A sanitizer turns the watch off. */
-    struct heap heap;
-    heap_open(&heap);
-    struct chunk_source *source = &heap.source;
-    for (uint8_t round = 0; round < 3; round++) {
-        uint8_t *chunk = source->take(source, 8 * MIB);
-        cr_assert_eq(chunk[MIB], round == 1);
-        chunk[MIB] = 1;
-        source->give(source, chunk, 8 * MIB);
-        if (round == 1) (void)resident_watch_poll(&watch, watch.measure_us);
-    }
-    heap_close(&heap);
-}
-
 Test(memory, a_large_chunk_is_widened_with_its_bytes) {
     struct heap heap;
     heap_open(&heap);
