@@ -11,7 +11,7 @@
 #ifndef WIRE_TALLY_H
 #define WIRE_TALLY_H
 
-#include "row/table/tally.h"
+#include "row/table/expiry.h"
 #include "wire/pack.h"
 
 /* This flag of READ is valid only without a lock mode, and needs FORMAT_LEVEL_0_12. */

@@ -46,7 +46,7 @@ void txn_set_expired(struct txn *txn, enum expired_rows expired);
 bool txn_row_is_expired(struct txn *txn, const struct table *table, struct slice row);
 
 /* Runs a statement that counts the live rows at the transaction's snapshot, in TALLY_GROUP_COUNT
- * groups (row/table/tally.h). Once the shards keep tallies, it scans only the expired rows.
+ * groups (row/table/expiry.h). Once the shards keep tallies, it scans only the expired rows.
  * Returns the errors of a scan. After UNSUPPORTED or OLD_MAP, the caller has to count the rows. */
 MUST_USE enum status txn_tally(struct txn *txn, const struct table *table, struct arena *arena,
                                struct group_tally **groups_out);

@@ -21,6 +21,15 @@ struct expiry_filter {
     int64_t threshold;
 };
 
+/* Shards count the rows of such a table in groups, by the first byte of the primary key. */
+#define TALLY_GROUP_COUNT 256
+
+/* The totals of some rows, or a change of them. The arithmetic is modulo 2^64. */
+struct group_tally {
+    uint64_t row_count, expiring_count;
+    uint64_t expiry_sum_s; /* The sum of the times of expiry, in whole seconds since 1970. */
+};
+
 static inline bool expiry_type_is_legal(const struct column_type *type) {
     return type->kind == COLUMN_DATETIME || type->kind == COLUMN_TIMESTAMP;
 }

@@ -189,8 +189,7 @@ void redis_load(struct redis_group *group, struct redis_entry *const *entries, u
         if (!needs_read(group, entry)) continue;
         reads[batch.count] =
             entry->row != NULL ? redis_row_read(entry) : redis_keyspace_read(group, entry);
-        if (locks) reads[batch.count].kind = KEY_READ_FOR_UPDATE;
-        batch.count++;
+        reads[batch.count++].kind = locks ? KEY_READ_FOR_UPDATE : KEY_READ;
         waiter_count(group->waiter, REDIS_ITEM_WORK);
     }
     if (batch.count > 0 && !submit(group, &batch)) return;

@@ -80,23 +80,6 @@ static size_t packed_size(const struct redis_field *field) {
            field->value.size;
 }
 
-/* Copies a value that a script has lent, over the field's previous one if possible (API-3). */
-static struct slice keep_lent(struct redis_group *group, struct redis_field *field,
-                              struct slice value) {
-    const bool is_own = field->capacity_bits != 0 && field->item_count == group->item_count;
-    uint8_t *bytes = (uint8_t *)(uintptr_t)field->value.data;
-    if (!is_own || value.size > BIT(field->capacity_bits)) {
-        /* A field that is written once takes no spare room, and keeps only the power below. */
-        field->capacity_bits = (uint8_t)(63 - __builtin_clzll(value.size) + is_own);
-        field->item_count = group->item_count;
-        const size_t capacity = MAX(value.size, (size_t)BIT(field->capacity_bits));
-        if (!redis_has_room(group, capacity)) return field->value;
-        bytes = arena_alloc(group->arena, capacity);
-    }
-    waiter_count(group->waiter, value.size);
-    return slice_of(memcpy(bytes, value.data, value.size), value.size);
-}
-
 bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct slice name,
                     struct slice value) {
     struct redis_hash *hash = entry->hash;
@@ -104,9 +87,7 @@ bool redis_hash_put(struct redis_group *group, struct redis_entry *entry, struct
     if (field == NULL) field = append(group, hash, name);
     const bool is_new = !field->is_present;
     if (hash->split != NULL) hash->split->bytes -= MIN(packed_size(field), hash->split->bytes);
-    const bool is_lent = redis_is_lent(group, value) && entry->row == NULL;
-    if (!is_lent) field->capacity_bits = 0;
-    field->value = is_lent ? keep_lent(group, field, value) : value;
+    field->value = value;
     field->is_present = field->is_changed = true;
     if (hash->split != NULL) hash->split->bytes += packed_size(field);
     hash->present_count += is_new;

@@ -7,12 +7,13 @@
 #include "cluster/dictionary.h"
 #include "cluster/expiry/expiry.h"
 #include "cluster/table.h"
+#include "row/table/expiry.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/routine.h"
 #include "sql/query/transaction.h"
 #include "sql/redis/private.h"
 
-enum { IS_HASH, EXPIRES_AT, VERSION, VALUE, COLUMN_COUNT, LENGTH = VERSION };
+enum { IS_HASH, EXPIRES_AT, VERSION, VALUE, COLUMN_COUNT };
 enum { STORED_STRING, STORED_PACKED, STORED_SPLIT }; /* The values of is_hash. */
 static const struct slice columns[] = {REDIS_NAME("is_hash"), REDIS_NAME("expires_at"),
                                        REDIS_NAME("version"), REDIS_NAME("value")};
@@ -36,21 +37,8 @@ static const struct value *key_of(struct redis_group *group, const struct redis_
     return key;
 }
 
-/* A statement can ask for the length of a value, but cannot share its request with other reads. */
-static bool needs_only_length(const struct redis_group *group) {
-    return group->call_count == 1 && group->calls->definition->run == redis_strlen &&
-           !group->is_exec && !group->has_scripts;
-}
-
 struct key_operation redis_keyspace_read(struct redis_group *group,
                                          const struct redis_entry *entry) {
-    static const struct key_statement length = {
-        REDIS_NAME("SELECT is_hash, expires_at, LENGTH(value) FROM " REDIS_KEYSPACE
-                   " WHERE db = ? AND name = ?"),
-        2};
-    if (needs_only_length(group))
-        return (struct key_operation){
-            .kind = KEY_STATEMENT, .statement = &length, .values = key_of(group, entry)};
     return (struct key_operation){.target = group->needs_values ? &target : &target_without_value,
                                   .key = key_of(group, entry)};
 }
@@ -62,8 +50,8 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     entry->is_stored = read->row_count > 0;
     if (!entry->is_stored) return;
     const bool expires = !value_is_null(&row[EXPIRES_AT]);
-    const bool has_value = group->needs_values && !needs_only_length(group);
-    if (row[IS_HASH].kind != VALUE_INT || (has_value && row[VALUE].kind != VALUE_STRING) ||
+    if (row[IS_HASH].kind != VALUE_INT ||
+        (group->needs_values && row[VALUE].kind != VALUE_STRING) ||
         (expires && row[EXPIRES_AT].kind != VALUE_DATETIME)) {
         entry->error = redis_table_altered(group, REDIS_KEYSPACE);
         return;
@@ -72,8 +60,7 @@ void redis_keyspace_take(struct redis_group *group, struct redis_entry *entry,
     if (expires && expires_ms <= group->now_ms) return;
     entry->type = row[IS_HASH].i != STORED_STRING ? REDIS_HASH_TYPE : REDIS_STRING_TYPE;
     entry->expires_ms = expires_ms;
-    if (needs_only_length(group)) entry->value.size = row[LENGTH].u; /* STRLEN reads no byte. */
-    if (!has_value) return;
+    if (!group->needs_values) return;
     entry->value = value_slice(&row[VALUE]);
     entry->version = row[VERSION].kind == VALUE_INT ? row[VERSION].u : 0;
     if (row[IS_HASH].i == STORED_SPLIT) redis_split_take(group, entry);
@@ -157,24 +144,42 @@ static bool has_tallies(const struct table_definition *table) {
            table->expiry_column == table_find_column(table, columns[EXPIRES_AT]);
 }
 
-const struct group_tally *redis_keyspace_tally(struct redis_group *group,
-                                               struct key_statement statement,
-                                               const struct value *values) {
-    /* The statement reads no row, but it checks the privileges and waits for table locks. */
-    if (redis_query(group, statement, values, group->arena) == NULL || group->lacks_keyspace)
-        return NULL;
-    struct session *session = group->session;
-    struct arena *scratch = &group->client->scratch;
+/* Returns the tallies that the shards keep, or NULL. After a failure, a scan reports the cause. */
+static struct group_tally *kept_tallies(struct session *session, struct arena *arena) {
     struct group_tally *tallies = NULL;
-    arena_reset(scratch);
     session->schema = schema_hold(session_cluster(session));
     const struct table *table = schema_table(session->schema, target.database, target.table);
-    const bool is_known =
-        table != NULL && has_tallies(table->definition) &&
-        txn_tally(session->transaction->txn, table, scratch, &tallies) == STATUS_OK;
+    const bool is_known = table != NULL && has_tallies(table->definition) &&
+                          txn_tally(session->transaction->txn, table, arena, &tallies) == STATUS_OK;
     schema_release(session_cluster(session), session->schema);
     session->schema = NULL;
-    return is_known ? tallies : NULL; /* After a failure, the caller's scan reports the cause. */
+    return is_known ? tallies : NULL;
+}
+
+const struct group_tally *redis_keyspace_tally(struct redis_group *group, uint8_t first,
+                                               uint8_t last) {
+    const struct key_statement scan = REDIS_STATEMENT(
+        "SELECT db, COUNT(*), COUNT(expires_at), CAST(IFNULL(SUM(TIMESTAMPDIFF(SECOND, "
+        "'1970-01-01', expires_at)), 0) AS SIGNED) FROM " REDIS_KEYSPACE
+        " WHERE db BETWEEN ? AND ? GROUP BY db LIMIT ?",
+        3);
+    struct value values[] = {value_of_uint(first), value_of_uint(last), value_of_uint(0)};
+    struct arena *scratch = &group->client->scratch;
+    /* Under LIMIT 0 it reads no row, but it checks the privileges and waits for table locks. */
+    if (redis_query(group, scan, values, group->arena) == NULL) return NULL;
+    arena_reset(scratch);
+    struct group_tally *tallies =
+        group->lacks_keyspace ? NULL : kept_tallies(group->session, scratch);
+    if (tallies != NULL) return tallies;
+    values[2] = value_of_uint(TALLY_GROUP_COUNT);
+    const struct key_operation *read = redis_query(group, scan, values, group->arena);
+    if (read == NULL) return NULL;
+    tallies = arena_array(scratch, struct group_tally, TALLY_GROUP_COUNT);
+    for (uint64_t i = 0; i < read->row_count; i++) {
+        const struct value *row = &read->rows[4 * i];
+        tallies[row[0].u % TALLY_GROUP_COUNT] = (struct group_tally){row[1].u, row[2].u, row[3].u};
+    }
+    return tallies;
 }
 
 /* ---- a missing table ---- */

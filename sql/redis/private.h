@@ -14,8 +14,6 @@
 /* A larger hash is split into a row for each field. If it cannot be, the second limit applies. */
 #define REDIS_PACKED_BYTES_MAX (16 * KIB)
 #define REDIS_HASH_BYTES_MAX   (16 * MIB)
-/* A script lends longer values to its commands, and copies shorter ones (API-3). */
-#define REDIS_LENT_BYTES_MIN 128
 
 #define REDIS_DATABASE       "redis"
 #define REDIS_KEYSPACE_TABLE "keyspace"
@@ -109,10 +107,6 @@ struct redis_field {
     struct slice name, value;
     bool is_present; /* A deleted field keeps its place. */
     bool is_changed;
-    /* If capacity_bits is not 0, a script has stored the value in 2^capacity_bits bytes of its own.
-     * No reply points to them while the group has item_count items. */
-    uint8_t capacity_bits;
-    uint32_t item_count;
 };
 
 /* An unpacked hash, or the columns of a row that are not NULL. */
@@ -215,7 +209,7 @@ struct redis_room_request {
 struct redis_client {
     struct redis_options options;
     struct arena arena;   /* Holds the running pipeline, and above it the running attempt. */
-    struct arena scratch; /* Holds one page of a scan, or other data of one command. */
+    struct arena scratch; /* Holds one page of a scan, or the tallies of one command. */
     struct redis_multi multi;
     struct redis_ticket key_ticket, shard_ticket;
     struct redis_room_request room;
@@ -381,11 +375,10 @@ static inline uint64_t redis_key_bytes(struct slice name, uint64_t value_bytes) 
 /* Returns the shard of a key in the client's database. Returns 0 if the table is missing, or has
  * triggers. */
 uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name);
-/* (fiber) Returns the tallies of all databases (row/table/tally.h), or NULL if the caller must run
- * `statement`, which counts by a scan. Its last value is a limit, which must be 0 here. */
-const struct group_tally *redis_keyspace_tally(struct redis_group *group,
-                                               struct key_statement statement,
-                                               const struct value *values);
+/* (fiber) Returns TALLY_GROUP_COUNT tallies (row/table/expiry.h), of which those of the databases `first`
+ * to `last` are valid. They last until the next scan. Returns NULL if the group has failed. */
+const struct group_tally *redis_keyspace_tally(struct redis_group *group, uint8_t first,
+                                               uint8_t last);
 /* Returns whether the operation has failed because the keyspace's table is missing. */
 bool redis_keyspace_is_missing(const struct key_operation *operation);
 /* (fiber) Sets group->lacks_keyspace by the stored dictionary, or replaces group->error. */
@@ -637,10 +630,6 @@ void redis_script_prepare(struct redis_group *group, const struct redis_call *ca
 /* Returns false unless the script declares exactly one key, and this daemon has its text. */
 bool redis_script_only_key(const struct redis_group *group, const struct redis_call *call,
                            struct slice *key_out);
-/* Returns whether a word may be in the heap of a script, so that it lasts only for its command. */
-static inline bool redis_is_lent(const struct redis_group *group, struct slice word) {
-    return group->client->script != NULL && word.size >= REDIS_LENT_BYTES_MIN;
-}
 /* Frees the client's running script, if it has one, also after its fiber was destroyed. */
 void redis_script_close(struct redis_client *client);
 redis_handler redis_eval, redis_evalsha, redis_script;

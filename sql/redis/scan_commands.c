@@ -9,7 +9,7 @@
  *       connection's earlier pages. If that falls short, it is repeated without an end.
  */
 #include "row/format/key.h"
-#include "row/table/tally.h"
+#include "row/table/expiry.h"
 #include "sql/redis/private.h"
 
 #define SCAN_KEYS_DEFAULT 10
@@ -228,18 +228,10 @@ void redis_randomkey(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_dbsize(struct redis_group *group, const struct redis_call *call) {
-    const struct key_statement statement =
-        REDIS_STATEMENT("SELECT COUNT(*) FROM " REDIS_KEYSPACE " WHERE db = ? LIMIT ?", 2);
-    struct value values[] = {value_of_uint(group->client->database), value_of_uint(0)};
+    const uint8_t database = group->client->database;
+    const struct group_tally *tallies = redis_keyspace_tally(group, database, database);
     (void)call;
-    const struct group_tally *tallies = redis_keyspace_tally(group, statement, values);
-    if (tallies != NULL) {
-        redis_reply_integer(group, (int64_t)tallies[group->client->database].row_count);
-        return;
-    }
-    values[1] = value_of_uint(1);
-    const struct key_operation *read = redis_query(group, statement, values, group->arena);
-    if (read != NULL) redis_reply_integer(group, read->row_count > 0 ? read->rows[0].i : 0);
+    if (tallies != NULL) redis_reply_integer(group, (int64_t)tallies[database].row_count);
 }
 
 /* ---- FLUSHDB and FLUSHALL ---- */

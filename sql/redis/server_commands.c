@@ -3,7 +3,7 @@
 
 #include "base/version.h"
 #include "cluster/database_quota.h"
-#include "row/table/tally.h"
+#include "row/table/expiry.h"
 #include "sql/catalog/persisted.h"
 #include "sql/redis/private.h"
 
@@ -113,37 +113,16 @@ static void print_cluster(struct redis_group *group, struct buffer *text) {
     buffer_append(text, SLICE_LITERAL("cluster_enabled:0\r\n"));
 }
 
-static void print_tally(const struct redis_group *group, uint32_t database,
-                        struct group_tally tally, struct buffer *text) {
-    if (tally.row_count == 0) return;
-    const uint64_t now_s = (uint64_t)redis_time_ms(group->session->server) / 1000;
-    const double left_s = (double)(int64_t)(tally.expiry_sum_s - tally.expiring_count * now_s);
-    buffer_printf(text, "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64 "\r\n",
-                  database, tally.row_count, tally.expiring_count,
-                  left_s <= 0 ? 0 : (uint64_t)(left_s * 1000 / (double)tally.expiring_count));
-}
-
 static void print_keyspace(struct redis_group *group, struct buffer *text) {
-    const struct key_statement statement = {
-        .text = SLICE_LITERAL(
-            "SELECT CONCAT('db', db, ':keys=', COUNT(*), ',expires=', "
-            "COUNT(expires_at), ',avg_ttl=', GREATEST(IFNULL(AVG(TIMESTAMPDIFF(SECOND, "
-            "UTC_TIMESTAMP(), expires_at)) * 1000 DIV 1, 0), 0)) FROM " REDIS_KEYSPACE
-            " GROUP BY db ORDER BY db LIMIT ?"),
-        .value_count = 1};
-    struct value limit = value_of_uint(0);
-    const struct group_tally *tallies = redis_keyspace_tally(group, statement, &limit);
-    if (tallies != NULL) {
-        for (uint32_t db = 0; db < TALLY_GROUP_COUNT; db++)
-            print_tally(group, db, tallies[db], text);
-        return;
-    }
-    limit = value_of_uint(INT64_MAX);
-    const struct key_operation *read = redis_query(group, statement, &limit, group->arena);
-    for (uint64_t i = 0; read != NULL && i < read->row_count; i++) {
-        buffer_append(
-            text, value_text_typed(&read->rows[i], &read->columns->items[0].type, group->arena));
-        buffer_append(text, SLICE_LITERAL("\r\n"));
+    const struct group_tally *tallies = redis_keyspace_tally(group, 0, TALLY_GROUP_COUNT - 1);
+    const uint64_t now_s = (uint64_t)redis_time_ms(group->session->server) / 1000;
+    for (uint32_t db = 0; tallies != NULL && db < TALLY_GROUP_COUNT; db++) {
+        const struct group_tally tally = tallies[db];
+        if (tally.row_count == 0) continue;
+        const double left_s = (double)(int64_t)(tally.expiry_sum_s - tally.expiring_count * now_s);
+        buffer_printf(text, "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64 "\r\n", db,
+                      tally.row_count, tally.expiring_count,
+                      left_s <= 0 ? 0 : (uint64_t)(left_s * 1000 / (double)tally.expiring_count));
     }
 }
 

@@ -40,30 +40,21 @@ void redis_copy_string(struct redis_group *group, struct redis_entry *entry, str
     put_spliced(group, entry, SLICE_EMPTY, 0, value);
 }
 
-static void replace_key(struct redis_group *group, struct redis_entry *entry, struct slice word,
-                        int64_t expires_ms) {
-    if (redis_is_lent(group, word))
-        redis_copy_string(group, entry, word);
-    else
-        put_string(entry, word);
+static void replace_key(struct redis_entry *entry, struct slice value, int64_t expires_ms) {
+    put_string(entry, value);
     entry->expires_ms = expires_ms;
 }
 
 /* Replies with a part of the value, which later commands must not change (STRING-COMMANDS-1). A
- * script takes its own copy when the command has ended, so only that command matters. */
+ * script takes its own copy when the command has ended. */
 static void reply_part(struct redis_group *group, struct redis_entry *entry, struct slice part) {
     struct redis_space *space = &entry->space;
-    if (part.size == 0 || entry->value.data != space->bytes) {
-        /* These bytes never change. */
-    } else if (group->client->script != NULL) {
-        arena_reset(&group->client->scratch);
-        if (group->calls->definition->access == REDIS_WRITES)
-            part = arena_copy(&group->client->scratch, part);
-    } else if (part.size <= entry->value.size / 16) {
+    const bool may_change =
+        part.size > 0 && entry->value.data == space->bytes && group->client->script == NULL;
+    if (may_change && part.size <= entry->value.size / 16)
         part = arena_copy(group->arena, part);
-    } else {
+    else if (may_change)
         space->shown_size = MAX(space->shown_size, (size_t)(part.data - space->bytes) + part.size);
-    }
     redis_reply_string(group, part);
 }
 
@@ -136,7 +127,7 @@ void redis_getdel(struct redis_group *group, const struct redis_call *call) {
 }
 
 void redis_getset(struct redis_group *group, const struct redis_call *call) {
-    if (reply_value(group, call->keys[0])) replace_key(group, call->keys[0], call->words[2], 0);
+    if (reply_value(group, call->keys[0])) replace_key(call->keys[0], call->words[2], 0);
 }
 
 void redis_getex(struct redis_group *group, const struct redis_call *call) {
@@ -151,10 +142,10 @@ void redis_getex(struct redis_group *group, const struct redis_call *call) {
         !redis_take_expiry(group, call, options.time, options.unit, &at_ms))
         return;
     if (!reply_value(group, entry)) return;
-    if (at_ms != 0) redis_set_expiry(group, entry, at_ms);
-    if ((options.given & BIT(PERSIST)) == 0 || entry->expires_ms == 0) return;
-    entry->expires_ms = 0;
-    entry->is_dirty = true;
+    if (at_ms != 0)
+        redis_set_expiry(group, entry, at_ms);
+    else if ((options.given & BIT(PERSIST)) != 0 && entry->expires_ms != 0)
+        replace_key(entry, entry->value, 0);
 }
 
 static void set(struct redis_group *group, const struct redis_call *call, struct slice value,
@@ -170,7 +161,7 @@ static void set(struct redis_group *group, const struct redis_call *call, struct
         if (!gets) redis_reply_null(group);
         return;
     }
-    replace_key(group, entry, value, (options->given & BIT(KEEPTTL)) != 0 ? entry->expires_ms : 0);
+    replace_key(entry, value, (options->given & BIT(KEEPTTL)) != 0 ? entry->expires_ms : 0);
     if (at_ms != 0) redis_set_expiry(group, entry, at_ms);
     if (!gets) redis_reply_status(group, "OK");
 }
@@ -196,14 +187,14 @@ static bool has_pairs(struct redis_group *group, const struct redis_call *call) 
     return call->word_count % 2 == 1;
 }
 
-static void replace_keys(struct redis_group *group, const struct redis_call *call) {
+static void replace_keys(const struct redis_call *call) {
     for (uint32_t i = 0; i < call->key_count; i++)
-        replace_key(group, call->keys[i], call->words[2 + 2 * i], 0);
+        replace_key(call->keys[i], call->words[2 + 2 * i], 0);
 }
 
 void redis_mset(struct redis_group *group, const struct redis_call *call) {
     if (!has_pairs(group, call)) return;
-    replace_keys(group, call);
+    replace_keys(call);
     redis_reply_status(group, "OK");
 }
 
@@ -213,7 +204,7 @@ void redis_msetnx(struct redis_group *group, const struct redis_call *call) {
     bool are_absent = true;
     for (uint32_t i = 0; i < call->key_count; i++)
         are_absent &= call->keys[i]->type == REDIS_ABSENT;
-    if (are_absent) replace_keys(group, call);
+    if (are_absent) replace_keys(call);
     redis_reply_integer(group, are_absent);
 }
 

@@ -34,6 +34,13 @@ struct fragment_tally {
     } recent[RECENT_COUNT];
 };
 
+/* `sign` is 1 or -1. */
+static void group_tally_add(struct group_tally *sum, struct group_tally more, int64_t sign) {
+    sum->row_count += (uint64_t)sign * more.row_count;
+    sum->expiring_count += (uint64_t)sign * more.expiring_count;
+    sum->expiry_sum_s += (uint64_t)sign * more.expiry_sum_s;
+}
+
 void fragment_tally_row(const struct fragment *fragment, struct slice row, int64_t sign,
                         struct group_tally *tally_io) {
     if (row.size == 0 || row_is_part(row)) return;

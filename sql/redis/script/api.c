@@ -4,8 +4,6 @@
  *       key that the group does not have yet, with a lock unless the group only reads.
  *   (API-2) An error of the SQL layer, such as a deadlock or a missing privilege, makes the attempt
  *       fail. The script never sees it, so redis.pcall cannot go on in a lost transaction.
- *   (API-3) A long value stays in Lua's heap while its command runs. The handler copies it over the
- *       previous one, so a script that writes one key or field again and again keeps one copy.
  */
 #include "base/codec/hex.h"
 #include "sql/redis/script/script.h"
@@ -22,17 +20,6 @@ static bool is_for_scripts(const struct redis_definition *definition) {
            definition->run != redis_function;
 }
 
-/* Returns whether a word is a long value, as opposed to a key, a field or a column's (API-3). */
-static bool may_lend(const struct redis_call *call, int at) {
-    const struct redis_definition *definition = call->definition;
-    if (at < 2 || call->words[at].size < REDIS_LENT_BYTES_MIN ||
-        definition->access != REDIS_WRITES || redis_names_row(call->words[1]))
-        return false;
-    if (definition->keys.last != 1) return definition->keys.step == 2 && at % 2 == 0;
-    return definition->columns == REDIS_NO_ROWS ||
-           (definition->columns != REDIS_LISTED_COLUMNS && at % 2 == 1);
-}
-
 /* Makes a call of the arguments on the stack. Returns the reason if the script may not run it. */
 static const char *take_call(lua_State *lua, struct redis_call *call_out) {
     struct script_run *run = script_run_of(lua);
@@ -42,13 +29,9 @@ static const char *take_call(lua_State *lua, struct redis_call *call_out) {
     for (int i = 0; i < count; i++) {
         if (!lua_isstring(lua, i + 1))
             return "ERR Lua redis lib command arguments must be strings or integers";
-        words[i] = lua_type(lua, i + 1) == LUA_TSTRING ? script_check_string(lua, i + 1)
-                                                       : script_copy_word(lua, i + 1);
+        words[i] = script_copy_word(lua, i + 1);
     }
     *call_out = redis_resolve(&(struct redis_command){words, (uint32_t)count});
-    for (int i = 0; i < count; i++)
-        if (lua_type(lua, i + 1) == LUA_TSTRING && !may_lend(call_out, i))
-            words[i] = script_copy_word(lua, i + 1);
     /* A repeated attempt has other calls, so it could not learn this from a failure. */
     call_out->has_unknown_field = true;
     const enum redis_access access = call_out->definition->access;

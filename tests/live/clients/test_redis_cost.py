@@ -170,31 +170,20 @@ def test_exists_does_not_read_the_value(redis, root):
     assert run(root, requests)[0][0] <= 2
 
 
-def test_strlen_does_not_read_the_value(redis, root):
-    requests = "SELECT SUM(shard_requests) FROM tessera.statement_statistics WHERE period = 'all' AND digest_text LIKE 'KEY BATCH strlen%'"
-    redis.pipeline([("SET", "long", "v" * 3000000), "HSET hash f v"])
-    assert [redis("STRLEN", name) for name in ("long", "absent")] == [3000000, 0]
-    assert run(root, requests)[0][0] <= 2
-    assert redis("STRLEN", "hash").startswith("WRONGTYPE")
-
-
 PIECE = "x" * 100
 LOOPS = {
     "append": "redis.call('APPEND', 'a', piece)",
     "setrange": "redis.call('SETRANGE', 'a', 100 * (10000 - i), piece) redis.call('GETRANGE', 'a', 0, 9)",
     "copy": "redis.call('APPEND', 'b', piece) if i % 5 == 0 then redis.call('COPY', 'b', 'a', 'REPLACE') end",
-    "set": "if i % 5 == 0 then redis.call('SET', 'a', long) end",
-    "getset": "if i % 10 == 0 then redis.call('GETSET', 'a', long) end",
-    "hset": "if i % 5 == 0 then redis.call('HSET', 'h', 'f', long) redis.call('MEMORY', 'USAGE', 'h') end",
 }
 
 
 @pytest.mark.parametrize("name", LOOPS)
 def test_a_script_keeps_one_copy_of_a_value(redis, name):
     """A copy for each command would take at least a gigabyte."""
-    script = f"local piece, long = ARGV[1], ARGV[2] for i = 1, 10000 do {LOOPS[name]} end"
-    assert redis("EVAL", script, 0, PIECE, PIECE * 10000) is None
-    assert (redis("HGET", "h", "f") if name == "hset" else redis("GET", "a")) == PIECE.encode() * 10000
+    script = f"local piece = ARGV[1] for i = 1, 10000 do {LOOPS[name]} end"
+    assert redis("EVAL", script, 0, PIECE) is None
+    assert redis("GET", "a") == PIECE.encode() * 10000
 
 
 def test_a_transaction_keeps_one_copy_of_a_value(redis):
