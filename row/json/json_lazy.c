@@ -31,7 +31,8 @@ struct json_parts json_lazy_parts(const struct json *lazy) {
 /* Begins a scan that ends with the node's text. */
 static struct json_scan scan_of(const struct json *lazy, size_t at) {
     const struct json_source *source = lazy->lazy.source;
-    return json_scan_of(slice_of(source->parts.text.data, lazy->lazy.to), at, source->work);
+    return (struct json_scan){slice_of(source->parts.text.data, lazy->lazy.to), source->work,
+                              .next_at = at};
 }
 
 uint32_t json_lazy_depth(const struct json *lazy) {

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/work_budget.h"
 
+/* A scan begins at next_at, where a value or a member starts. Its later fields begin as 0. */
 struct json_scan {
     struct slice text;
     struct work_budget *work;
@@ -16,11 +17,6 @@ struct json_scan {
     uint32_t depth_max;  /* the deepest nesting of the values that were skipped */
 };
 
-/* Begins a scan at offset `at`, where a value or an object's member starts. */
-static inline struct json_scan json_scan_of(struct slice text, size_t at,
-                                            struct work_budget *work) {
-    return (struct json_scan){.text = text, .work = work, .next_at = at};
-}
 /* Skips one value or member, and returns the offset of the comma or closing bracket after it.
  * Returns the size of the text if there is none, or if the work budget is exhausted. */
 size_t json_scan_next(struct json_scan *scan);

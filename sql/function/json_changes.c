@@ -128,7 +128,8 @@ static enum status check_path(struct eval_context *context, const struct json_pa
 }
 
 static enum status eval_change(const struct expr *expr, struct eval_context *context,
-                               enum json_change change, struct value *out) {
+                               struct value *out) {
+    const enum json_change change = (enum json_change)expr->function->variant;
     struct json document;
     bool is_null;
     *out = value_null();
@@ -147,28 +148,6 @@ static enum status eval_change(const struct expr *expr, struct eval_context *con
         if (status == STATUS_OK) status = places.walk.status;
     }
     return status == STATUS_OK && !is_null ? json_set_result(&document, context, out) : status;
-}
-
-static enum status eval_set(const struct expr *expr, struct eval_context *context,
-                            struct value *out) {
-    return eval_change(expr, context, CHANGE_SET, out);
-}
-static enum status eval_insert(const struct expr *expr, struct eval_context *context,
-                               struct value *out) {
-    return eval_change(expr, context, CHANGE_INSERT, out);
-}
-static enum status eval_replace(const struct expr *expr, struct eval_context *context,
-                                struct value *out) {
-    return eval_change(expr, context, CHANGE_REPLACE, out);
-}
-
-static enum status eval_array_append(const struct expr *expr, struct eval_context *context,
-                                     struct value *out) {
-    return eval_change(expr, context, CHANGE_ARRAY_APPEND, out);
-}
-static enum status eval_array_insert(const struct expr *expr, struct eval_context *context,
-                                     struct value *out) {
-    return eval_change(expr, context, CHANGE_ARRAY_INSERT, out);
 }
 
 static enum status resolve_change(struct function_call *call) {
@@ -211,14 +190,16 @@ static enum status eval_remove(const struct expr *expr, struct eval_context *con
 
 #define ANY    FUNCTION_ARGS_ANY
 #define VALUES (FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE)
+#define CHANGE(name, change)                                                                       \
+    PURE_FUNCTION(name, 3, ANY, "j|sj", VALUES, resolve_change, eval_change, .variant = (change))
 
 static const struct function functions[] = {
-    PURE_FUNCTION("JSON_ARRAY_APPEND", 3, ANY, "j|sj", VALUES, resolve_change, eval_array_append),
-    PURE_FUNCTION("JSON_ARRAY_INSERT", 3, ANY, "j|sj", VALUES, resolve_change, eval_array_insert),
-    PURE_FUNCTION("JSON_INSERT", 3, ANY, "j|sj", VALUES, resolve_change, eval_insert),
+    CHANGE("JSON_ARRAY_APPEND", CHANGE_ARRAY_APPEND),
+    CHANGE("JSON_ARRAY_INSERT", CHANGE_ARRAY_INSERT),
+    CHANGE("JSON_INSERT", CHANGE_INSERT),
     PURE_FUNCTION("JSON_REMOVE", 2, ANY, "j|s", FUNCTION_ALWAYS_NULLABLE, json_resolve,
                   eval_remove),
-    PURE_FUNCTION("JSON_REPLACE", 3, ANY, "j|sj", VALUES, resolve_change, eval_replace),
-    PURE_FUNCTION("JSON_SET", 3, ANY, "j|sj", VALUES, resolve_change, eval_set),
+    CHANGE("JSON_REPLACE", CHANGE_REPLACE),
+    CHANGE("JSON_SET", CHANGE_SET),
 };
 const struct function_list function_json_changes = {functions, ARRAY_COUNT(functions)};

@@ -98,7 +98,8 @@ static struct json merged(struct json_walk *walk, struct merge merge) {
 }
 
 static enum status eval_merge(const struct expr *expr, struct eval_context *context,
-                              enum merge_kind kind, struct value *out) {
+                              struct value *out) {
+    const enum merge_kind kind = (enum merge_kind)expr->function->variant;
     struct json_walk walk = {.context = context};
     struct json *documents = arena_array(context->arena, struct json, expr->arg_count);
     struct merge merge = {.kind = kind, .has_base = true};
@@ -119,22 +120,15 @@ static enum status eval_merge(const struct expr *expr, struct eval_context *cont
     return walk.status == STATUS_OK ? json_set_result(&whole, context, out) : walk.status;
 }
 
-static enum status eval_preserve(const struct expr *expr, struct eval_context *context,
-                                 struct value *out) {
-    return eval_merge(expr, context, MERGE_PRESERVE, out);
-}
-static enum status eval_patch(const struct expr *expr, struct eval_context *context,
-                              struct value *out) {
-    return eval_merge(expr, context, MERGE_PATCH, out);
-}
-
 #define ANY   FUNCTION_ARGS_ANY
 #define FLAGS (FUNCTION_TAKES_NULL | FUNCTION_ALWAYS_NULLABLE)
 
 static const struct function functions[] = {
-    PURE_FUNCTION("JSON_MERGE", 2, ANY, "|j", FLAGS, json_resolve, eval_preserve,
-                  .id = BUILTIN_JSON_MERGE),
-    PURE_FUNCTION("JSON_MERGE_PATCH", 2, ANY, "|j", FLAGS, json_resolve, eval_patch),
-    PURE_FUNCTION("JSON_MERGE_PRESERVE", 2, ANY, "|j", FLAGS, json_resolve, eval_preserve),
+    PURE_FUNCTION("JSON_MERGE", 2, ANY, "|j", FLAGS, json_resolve, eval_merge,
+                  .variant = MERGE_PRESERVE, .id = BUILTIN_JSON_MERGE),
+    PURE_FUNCTION("JSON_MERGE_PATCH", 2, ANY, "|j", FLAGS, json_resolve, eval_merge,
+                  .variant = MERGE_PATCH),
+    PURE_FUNCTION("JSON_MERGE_PRESERVE", 2, ANY, "|j", FLAGS, json_resolve, eval_merge,
+                  .variant = MERGE_PRESERVE),
 };
 const struct function_list function_json_merges = {functions, ARRAY_COUNT(functions)};

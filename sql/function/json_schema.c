@@ -11,7 +11,6 @@
 #include <math.h>
 
 #include "base/text.h"
-#include "base/yielding_sort.h"
 #include "sql/expr/json/args.h"
 #include "sql/function/private.h"
 
@@ -258,25 +257,9 @@ static bool holds_items(struct walk *walk, struct place place) {
     return true;
 }
 
-static int item_order(const void *a, const void *b, void *of) {
-    (void)of;
-    return json_compare(a, b);
-}
-
-static bool is_unique(struct walk *walk, const struct json *list) {
-    struct eval_context *context = walk->items.context;
-    struct yielding_sort sort = {.items = arena_array(context->arena, const void *, list->count),
-                                 .count = list->count,
-                                 .compare = item_order,
-                                 .arena = context->arena,
-                                 .waiter = context->waiter};
-    for (uint32_t i = 0; i < list->count; i++) sort.items[i] = &list->items[i];
-    enum status status = yielding_sort(&sort);
-    if (status != STATUS_OK) {
-        walk->items.status = diagnostics_status(context->diagnostics, status);
-        return true;
-    }
-    for (uint32_t i = 1; i < list->count && json_walk_step(&walk->items); i++)
+static bool is_unique(struct walk *walk, struct json list) {
+    const struct yielding_sort sort = json_walk_set(&walk->items, &list, 1);
+    for (uint32_t i = 1; i < sort.count && json_walk_step(&walk->items); i++)
         if (json_compare(sort.items[i - 1], sort.items[i]) == 0) return false;
     return true;
 }
@@ -284,7 +267,7 @@ static bool is_unique(struct walk *walk, const struct json *list) {
 static bool holds_array(struct walk *walk, struct place place) {
     static const char *const counts[2] = {"minItems", "maxItems"};
     if (!has_size(walk, place.schema, place.document->count, counts)) return false;
-    if (is_true(place.schema, "uniqueItems") && !is_unique(walk, place.document))
+    if (is_true(place.schema, "uniqueItems") && !is_unique(walk, *place.document))
         return record_failure(walk, "uniqueItems");
     return holds_items(walk, place);
 }

@@ -6,14 +6,9 @@
  */
 #include "sql/expr/json/args.h"
 
-#define SCANNED_MAX 4 /* the most values that are each searched by a pass over an array or object */
+#define SCANNED_MAX 4 /* the most values that are each searched by a pass over an array */
 
 /* ---- sets of values ---- */
-
-static int value_order(const void *a, const void *b, void *of) {
-    (void)of;
-    return json_compare(a, b);
-}
 
 static bool set_has(const struct yielding_sort *set, const struct json *wanted) {
     for (uint32_t low = 0, high = set->count; low < high;) {
@@ -28,51 +23,11 @@ static bool set_has(const struct yielding_sort *set, const struct json *wanted) 
     return false;
 }
 
-/* Appends pointers to the elements of an array, and of the arrays in it down to `levels` levels. */
-static void list_elements(struct json_walk *walk, const struct json *array, uint32_t levels,
-                          struct buffer *out) {
-    for (uint32_t i = 0; i < array->count && json_walk_step(walk); i++) {
-        struct json *item = &array->items[i];
-        buffer_append(out, slice_of(&item, sizeof(void *)));
-        if (item->kind == JSON_ARRAY && levels > 1) list_elements(walk, item, levels - 1, out);
-    }
-}
-
-/* Parses an array and sorts those elements. The set is empty if the traversal must stop. */
-static struct yielding_sort set_of(struct json_walk *walk, struct json *array, uint32_t levels) {
-    struct buffer items = buffer_of(walk->context->arena);
-    if (json_walk_expand_all(walk, array)) list_elements(walk, array, levels, &items);
-    struct yielding_sort set = {.items = (const void **)items.data,
-                                .count = (uint32_t)(items.size / sizeof(void *)),
-                                .compare = value_order};
-    if (!json_walk_sort(walk, &set)) set.count = 0;
-    return set;
-}
-
-/* Compares two values, each of which is either lazy or completely parsed. `b` may be compared many
- * times, so it is parsed once if its text would have to be copied with its tags. */
+/* Compares two values, each of which is either lazy or completely parsed. */
 static bool are_equal(struct json_walk *walk, struct json *a, struct json *b) {
     if ((a->kind >= JSON_ARRAY || b->kind >= JSON_ARRAY) && a->kind != b->kind) return false;
-    if (a->kind >= JSON_ARRAY && a->is_lazy && b->is_lazy && json_lazy_parts(b).tags.size == 0) {
-        struct arena *arena = walk->context->arena;
-        const struct value x = json_value(a, arena), y = json_value(b, arena);
-        return json_text_compare_yielding(value_slice(&x), value_slice(&y),
-                                          walk->context->waiter) == 0;
-    }
     return json_walk_expand_all(walk, a) && json_walk_expand_all(walk, b) &&
            json_compare(a, b) == 0;
-}
-
-/* Finds a member of `object`. The caller will ask for `count` members in all. */
-static bool find_member(struct json_walk *walk, struct json *object, struct slice name,
-                        uint32_t count, struct json *out) {
-    if (object->is_lazy && count <= SCANNED_MAX) {
-        *out = *object;
-        return json_lazy_follow(out, &(struct json_leg){.kind = JSON_LEG_MEMBER, .name = name}, 1);
-    }
-    const struct json *member = json_walk_expand(walk, object) ? json_member(object, name) : NULL;
-    if (member != NULL) *out = *member;
-    return member != NULL;
 }
 
 /* ---- JSON_CONTAINS ---- */
@@ -96,7 +51,7 @@ static bool array_contains_all(struct json_walk *walk, struct json *whole, struc
     struct arena *arena = walk->context->arena;
     const struct arena_mark mark = arena_mark(arena);
     struct yielding_sort set = {0};
-    if (is_sorted) set = set_of(walk, whole, JSON_DEPTH_MAX);
+    if (is_sorted) set = json_walk_set(walk, whole, JSON_DEPTH_MAX);
     uint32_t i = 0;
     for (; i < part->count && json_walk_step(walk); i++) {
         struct json *wanted = &part->items[i];
@@ -113,11 +68,10 @@ static bool contains(struct json_walk *walk, struct json whole, struct json *par
                                         : array_contains(walk, &whole, part);
     if (whole.kind != JSON_OBJECT || part->kind != JSON_OBJECT)
         return are_equal(walk, &whole, part);
+    if (!json_walk_expand(walk, &whole)) return false;
     for (uint32_t i = 0; i < part->count && json_walk_step(walk); i++) {
-        struct json member;
-        if (!find_member(walk, &whole, part->items[i].key, part->count, &member) ||
-            !contains(walk, member, &part->items[i]))
-            return false;
+        const struct json *member = json_member(&whole, part->items[i].key);
+        if (member == NULL || !contains(walk, *member, &part->items[i])) return false;
     }
     return true;
 }
@@ -159,15 +113,14 @@ static bool overlaps(struct json_walk *walk, struct json *a, struct json *b) {
     if (a->kind != b->kind || a->kind < JSON_ARRAY) return are_equal(walk, a, b);
     struct json *few = rough_size(a) < rough_size(b) ? a : b, *many = few == a ? b : a, item;
     if (few->kind == JSON_OBJECT) {
-        if (!json_walk_expand(walk, few)) return false;
+        if (!json_walk_expand(walk, few) || !json_walk_expand(walk, many)) return false;
         for (uint32_t i = 0; i < few->count && json_walk_step(walk); i++) {
-            if (find_member(walk, many, few->items[i].key, few->count, &item) &&
-                are_equal(walk, &item, &few->items[i]))
-                return true;
+            struct json *member = json_member(many, few->items[i].key);
+            if (member != NULL && are_equal(walk, member, &few->items[i])) return true;
         }
         return false;
     }
-    const struct yielding_sort set = set_of(walk, few, 1);
+    const struct yielding_sort set = json_walk_set(walk, few, 1);
     struct json_items items = json_items_of(many);
     while (json_walk_step(walk) && json_items_next(&items, &item)) {
         if (json_walk_expand_all(walk, &item) && set_has(&set, &item)) return true;
@@ -221,19 +174,12 @@ struct text_search {
      * Strings are searched only while it is positive, which means inside a selected path. */
     uint32_t inside;
     struct buffer path; /* The path of the value that is being visited. */
-    struct json *found; /* The paths of the matching strings. */
-    uint32_t count, capacity;
+    struct json found;  /* An array with the paths of the matching strings. */
 };
 
 static void add_found(struct text_search *search) {
     struct arena *arena = search->walk.context->arena;
-    if (search->count == search->capacity) {
-        search->capacity = MAX(2 * search->capacity, 4u);
-        struct json *found = arena_array(arena, struct json, search->capacity);
-        if (search->count > 0) memcpy(found, search->found, search->count * sizeof *found);
-        search->found = found;
-    }
-    search->found[search->count++] =
+    *json_insert(&search->found, search->found.count, arena) =
         (struct json){.kind = JSON_STRING, .text = arena_copy(arena, buffer_slice(&search->path))};
 }
 
@@ -262,7 +208,7 @@ static void search_below(struct text_search *search, struct json *place) {
     if (place->kind == JSON_STRING && search->inside > 0 && is_like(search, place->text))
         add_found(search);
     for (uint32_t i = 0; i < place->count && json_walk_step(&search->walk); i++) {
-        if (search->wants_one && search->count > 0) break;
+        if (search->wants_one && search->found.count > 0) break;
         if (place->items[i].kind < JSON_STRING) continue;
         if (place->kind == JSON_OBJECT)
             json_path_print_member(place->items[i].key, &search->path);
@@ -310,14 +256,14 @@ static enum status read_pattern(const struct expr *expr, struct eval_context *co
 static enum status eval_search(const struct expr *expr, struct eval_context *context,
                                struct value *out) {
     struct json_search places;
-    struct text_search search = {.walk = {.context = context}, .path = buffer_of(context->arena)};
+    struct text_search search = {
+        .walk = {.context = context}, .path = buffer_of(context->arena), .found.kind = JSON_ARRAY};
     bool is_null;
     *out = value_null();
     enum status status = json_search_begin(expr, context, &places);
     if (status != STATUS_OK || places.is_null) return status;
     status = read_pattern(expr, context, &search, &is_null);
     if (status != STATUS_OK || is_null) return status;
-    places.is_in_tree = true;
     for (uint32_t i = 4; i < expr->arg_count; i++) {
         status = json_search_path(expr, context, i, &places);
         if (status != STATUS_OK || places.is_null) return status;
@@ -326,9 +272,9 @@ static enum status eval_search(const struct expr *expr, struct eval_context *con
     /* Without path arguments, the whole document is searched. */
     search.inside = expr->arg_count <= 4;
     search_below(&search, &places.document);
-    if (search.walk.status != STATUS_OK || search.count == 0) return search.walk.status;
-    struct json list = {.kind = JSON_ARRAY, .count = search.count, .items = search.found};
-    return json_set_result(search.count == 1 ? &search.found[0] : &list, context, out);
+    const struct json *found = &search.found;
+    if (search.walk.status != STATUS_OK || found->count == 0) return search.walk.status;
+    return json_set_result(found->count == 1 ? found->items : found, context, out);
 }
 
 #define ANY   FUNCTION_ARGS_ANY

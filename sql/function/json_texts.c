@@ -42,14 +42,6 @@ static enum status eval_unquote(const struct expr *expr, struct eval_context *co
     *out = value_null();
     enum status status = expr_eval_named(expr->args[0], context, &value);
     if (status != STATUS_OK || value_is_null(&value)) return status;
-    if (value.kind == VALUE_JSON && json_text_kind(value_slice(&value)) == JSON_STRING) {
-        struct json_walk walk = {.context = context};
-        struct json string;
-        status = json_lazy_of(expr, context, 0, &value, &string);
-        if (status != STATUS_OK) return status;
-        if (json_walk_expand(&walk, &string)) *out = function_text_result(expr, string.text);
-        return walk.status;
-    }
     bool has_letters = value.kind == VALUE_STRING;
     status =
         has_letters ? json_key_of(context, &value, &text) : function_text(context, &value, &text);

@@ -175,8 +175,6 @@ enum status json_read_part(const struct expr *expr, struct eval_context *context
 
 /* ---- paths ---- */
 
-#define SKIPPING_ARGS_MAX 4 /* The paths of a longer call share one pass over each level. */
-
 enum status json_read_path(const struct expr *expr, struct eval_context *context, uint32_t arg,
                            struct json_path *out, bool *is_null_out) {
     struct slice text;
@@ -205,7 +203,6 @@ enum status json_search_path(const struct expr *expr, struct eval_context *conte
     enum status status = json_read_path(expr, context, arg, &path, &search->is_null);
     if (status != STATUS_OK || search->is_null) return status;
     search->is_wild = search->is_wild || path.is_wild;
-    search->places.skips = !search->is_in_tree && expr->arg_count <= SKIPPING_ARGS_MAX;
     search->places.mark = JSON_MARK_FIRST + arg;
     json_path_find(&path, 0, &search->document, &search->places);
     return search->places.walk.status;

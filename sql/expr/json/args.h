@@ -65,9 +65,8 @@ MUST_USE enum status json_read_path(const struct expr *expr, struct eval_context
 struct json_search {
     struct json document;
     struct json_places places;
-    bool is_in_tree; /* The caller sets this if the matches must be nodes of `document`. */
-    bool is_wild;    /* Some path has a wildcard or a range. */
-    bool is_null;    /* An argument was NULL. */
+    bool is_wild; /* Some path has a wildcard or a range. */
+    bool is_null; /* An argument was NULL. */
 };
 MUST_USE enum status json_search_begin(const struct expr *expr, struct eval_context *context,
                                        struct json_search *search);

@@ -153,10 +153,8 @@ static enum status give_fault(const struct json_column *column, enum fault_kind 
 
 enum status json_column_read(const struct json_column *column, struct json *document, uint32_t mark,
                              struct eval_context *context, struct value *out) {
-    struct json_places places = {.walk = {.context = context},
-                                 .arena = context->arena,
-                                 .mark = mark,
-                                 .skips = column->name == NULL};
+    struct json_places places = {
+        .walk = {.context = context}, .arena = context->arena, .mark = mark};
     json_path_find(&column->path, 0, document, &places);
     if (places.walk.status != STATUS_OK) return places.walk.status;
     if (places.count == 0) return give_empty(column, context, out);

@@ -4,6 +4,7 @@
  */
 #include "sql/expr/json/path.h"
 
+#include "base/grow.h"
 #include "sql/expr/expr.h"
 
 #define YIELD_ITEMS 1024
@@ -43,6 +44,31 @@ bool json_walk_sort(struct json_walk *walk, struct yielding_sort *sort) {
     return walk->status == STATUS_OK && note_status(walk, yielding_sort(sort));
 }
 
+static int value_order(const void *a, const void *b, void *of) {
+    (void)of;
+    return json_compare(a, b);
+}
+
+/* Appends pointers to the elements of an array, and of the arrays in it down to `levels` levels. */
+static void list_elements(struct json_walk *walk, const struct json *array, uint32_t levels,
+                          struct buffer *out) {
+    for (uint32_t i = 0; i < array->count && json_walk_step(walk); i++) {
+        struct json *item = &array->items[i];
+        buffer_append(out, slice_of(&item, sizeof(void *)));
+        if (item->kind == JSON_ARRAY && levels > 1) list_elements(walk, item, levels - 1, out);
+    }
+}
+
+struct yielding_sort json_walk_set(struct json_walk *walk, struct json *array, uint32_t levels) {
+    struct buffer items = buffer_of(walk->context->arena);
+    if (json_walk_expand_all(walk, array)) list_elements(walk, array, levels, &items);
+    struct yielding_sort set = {.items = (const void **)items.data,
+                                .count = (uint32_t)(items.size / sizeof(void *)),
+                                .compare = value_order};
+    if (!json_walk_sort(walk, &set)) set.count = 0;
+    return set;
+}
+
 uint32_t json_member_place(const struct json *object, struct slice name) {
     uint32_t low = 0, high = object->count;
     while (low < high) {
@@ -65,13 +91,8 @@ struct json *json_member(const struct json *object, struct slice name) {
 static void add_place(struct json_places *places, struct json *place) {
     if (place->place == places->mark) return; /* already matched by another route */
     place->place = places->mark;
-    if (places->count == places->capacity) {
-        uint32_t capacity = MAX(places->capacity * 2, 4u);
-        struct json **items = arena_array(places->arena, struct json *, capacity);
-        if (places->count > 0) memcpy(items, places->items, places->count * sizeof(struct json *));
-        places->items = items;
-        places->capacity = capacity;
-    }
+    places->items = array_grow(places->arena, places->items, places->count, &places->capacity,
+                               sizeof(struct json *));
     places->items[places->count++] = place;
 }
 
@@ -101,17 +122,6 @@ static void find_all(const struct json_path *path, uint32_t from, struct json *p
     }
 }
 
-/* Follows the member and cell legs from position `from` on in the text of a lazy node. */
-static void find_in_text(const struct json_path *path, uint32_t from, const struct json *lazy,
-                         struct json_places *places) {
-    uint32_t to = from;
-    while (to < path->count && path->legs[to].kind < JSON_LEG_ANY_MEMBER) to++;
-    struct json *found = arena_alloc(places->arena, sizeof *found);
-    *found = *lazy;
-    if (json_lazy_follow(found, &path->legs[from], to - from))
-        json_path_find(path, to, found, places);
-}
-
 void json_path_find(const struct json_path *path, uint32_t from, struct json *place,
                     struct json_places *places) {
     if (!json_walk_step(&places->walk)) return;
@@ -120,12 +130,6 @@ void json_path_find(const struct json_path *path, uint32_t from, struct json *pl
         return;
     }
     const struct json_leg *leg = &path->legs[from];
-    /* After a **, a value may be reached twice, and only a node of the tree remembers that. */
-    if (leg->kind == JSON_LEG_ANY_DEPTH) places->skips = false;
-    if (place->is_lazy && places->skips && leg->kind < JSON_LEG_ANY_MEMBER) {
-        find_in_text(path, from, place, places);
-        return;
-    }
     if (place->kind >= JSON_ARRAY && !json_walk_expand(&places->walk, place)) return;
     struct json *next = NULL;
     switch ((enum json_leg_kind)leg->kind) {

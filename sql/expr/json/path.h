@@ -25,6 +25,9 @@ bool json_walk_expand(struct json_walk *walk, struct json *json);
 bool json_walk_expand_all(struct json_walk *walk, struct json *json);
 /* Sorts in the traversal's arena and fiber. Returns false if the traversal must stop. */
 bool json_walk_sort(struct json_walk *walk, struct yielding_sort *sort);
+/* Parses an array, and sorts pointers to its elements and to those of the arrays in it, down to
+ * `levels` levels. The result is empty if the traversal must stop. */
+struct yielding_sort json_walk_set(struct json_walk *walk, struct json *array, uint32_t levels);
 
 struct json_places {
     struct json_walk walk;
@@ -34,9 +37,6 @@ struct json_places {
     /* A matched value is stamped with this number, so that it is added only once. Each search in a
      * document needs a different number, from JSON_MARK_FIRST on. */
     uint32_t mark;
-    /* The search skips through the text of lazy nodes instead of expanding them, so a place may be
-     * outside the tree. That is faster if few searches share the tree and none changes it. */
-    bool skips;
 };
 
 /* Adds to `places` the values under `place` that match the path's legs (its steps) from position

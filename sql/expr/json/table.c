@@ -37,10 +37,8 @@ static void level_start(struct json_table_cursor *cursor, uint32_t number, struc
                         struct eval_context *context) {
     struct json_level_cursor *self = &cursor->levels[number];
     arena_reset(self->places_arena);
-    self->places = (struct json_places){.walk = {.context = context},
-                                        .arena = self->places_arena,
-                                        .mark = next_mark(cursor),
-                                        .skips = number == 0};
+    self->places = (struct json_places){
+        .walk = {.context = context}, .arena = self->places_arena, .mark = next_mark(cursor)};
     self->at = 0;
     self->is_begun = false;
     json_path_find(&self->level->path, 0, place, &self->places);
