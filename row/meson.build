@@ -61,6 +61,7 @@ row_sources = files(
     'text/mysql_hash.c',
     'text/search.c',
     'text/sort_key.c',
+    'text/substring.c',
     'text/unicode.c',
     'text/words.c',
     'type/type.c',

@@ -185,7 +185,6 @@ struct slice local_stub_fill(const struct stub *stub, const struct row_layout *l
     const struct slice row = row_resize(layout, stub->row, &filled, out);
     const struct row_parts opened = row_open(layout, row.data);
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); parts++) {
-        if (parts->size == 0) continue;
         const struct slice value =
             variable_bytes(&opened, stub_cut_at(stub, part.cut - 1).variable);
         memcpy((uint8_t *)(uintptr_t)value.data + part.offset, stub_part_bytes(*parts).data,

@@ -40,9 +40,14 @@ size_t local_stub_cut_bytes(const struct stub *stub, uint64_t cuts);
 /* Works like stub_next_part, for the parts of these cuts. */
 bool local_stub_next_part(const struct stub *stub, uint64_t cuts, struct stub_part *part_io);
 /* Appends the row with the complete values of `cuts`. It is a stub if other cuts remain. `parts`
- * has their stored parts, which must have the right sizes, in the order of local_stub_next_part.
- * An empty slice in place of a part leaves its bytes undefined. */
+ * has their stored parts, which must have the right sizes, in the order of local_stub_next_part. */
 struct slice local_stub_fill(const struct stub *stub, const struct row_layout *layout,
                              uint64_t cuts, const struct slice *parts, struct buffer *out);
+/* Works like program_output for a local stub, so that a shard can copy each long value straight
+ * from its parts into the reply. The result is a local stub of the output layout. Its cuts keep the
+ * slots of the table, so it serves only to be filled with LOCAL_CUTS_ALL. Returns an empty slice if
+ * the program computes an output, or repeats so many that the cuts do not fit. */
+struct slice program_output_stub(const struct program *program, struct slice row,
+                                 struct arena *arena);
 
 #endif

@@ -14,11 +14,10 @@
  *       of a long value may be undefined. LENGTH takes the size of a cut value from its stub.
  */
 #include "base/yielding_copy.h"
-#include "row/format/stub.h"
+#include "row/format/local_stub.h"
 #include "row/program/bloom_filter.h"
 #include "row/program/private.h"
-#include "row/program/stub_output.h"
-#include "row/text/collation.h"
+#include "row/text/substring.h"
 #include "row/type/distance.h"
 #include "row/type/temporal.h"
 
@@ -235,56 +234,10 @@ static bool number_of(const struct value *value, int64_t *out) {
 
 #define PIECE_BYTES    16384 /* A fiber can yield between the pieces of a long string. */
 #define CHAR_BYTES_MAX 4
-
-struct text {
-    struct slice bytes;
-    const struct charset *charset;
-    struct waiter *waiter;
-};
+static_assert(PROGRAM_SUBSTRING - PROGRAM_LEFT == SUBSTRING_FROM, "both lists have one order");
 
 static bool has_long_chars(const struct charset *charset) {
     return charset->bytes_per_char_max > 1 || charset_is_recoded(charset->id);
-}
-
-static int64_t text_length(const struct text *text) {
-    if (!has_long_chars(text->charset)) return (int64_t)text->bytes.size;
-    size_t length = 0;
-    for (size_t at = 0; at < text->bytes.size;) {
-        const struct slice piece = charset_piece(text->charset->id, text->bytes, at, PIECE_BYTES);
-        length += charset_length(text->charset->id, piece);
-        waiter_count(text->waiter, piece.size);
-        at += piece.size;
-    }
-    return (int64_t)length;
-}
-
-/* Returns the offset that lies `chars` characters after `at`, or the end of the text. */
-static size_t text_skip(const struct text *text, size_t at, uint64_t chars) {
-    const uint64_t step = has_long_chars(text->charset) ? PIECE_BYTES : UINT32_MAX;
-    for (; chars > 0 && at < text->bytes.size; chars -= MIN(chars, step)) {
-        const struct slice rest = slice_part(text->bytes, at, text->bytes.size);
-        at += charset_offset(text->charset->id, rest, (size_t)MIN(chars, step));
-        if (chars > step) waiter_count(text->waiter, PIECE_BYTES);
-    }
-    return at;
-}
-
-/* Returns up to `count` characters, starting at the 1-based position `place`. A position below 1
- * gives the empty string. */
-static struct slice part_from(const struct text *text, int64_t place, int64_t count) {
-    if (place <= 0 || count <= 0) return SLICE_EMPTY;
-    const size_t from = text_skip(text, 0, (uint64_t)place - 1);
-    return slice_part(text->bytes, from, text_skip(text, from, (uint64_t)count) - from);
-}
-
-/* Computes LEFT, RIGHT or SUBSTRING. `b` is the function's second argument, and `count` is the
- * third argument of SUBSTRING. */
-static struct slice part_by(uint8_t op, const struct text *text, int64_t b, int64_t count) {
-    if (op == PROGRAM_LEFT) return part_from(text, 1, b);
-    if (op == PROGRAM_SUBSTRING && b >= 0) return part_from(text, b, count);
-    const int64_t chars = text_length(text);
-    if (op == PROGRAM_SUBSTRING) return part_from(text, b < -chars ? 0 : chars + b + 1, count);
-    return part_from(text, chars - MIN(MAX(b, INT64_C(0)), chars) + 1, count);
 }
 
 /* Reads the numbers of LEFT, RIGHT or SUBSTRING. Returns false if one is NULL. */
@@ -360,13 +313,14 @@ static struct value changed_text(struct program_run *run, const struct program_c
     const struct value *a = operands->a;
     if (a->kind != VALUE_STRING) return value_null();
     const uint16_t collation = known_collation(code);
-    const struct text text = {value_slice(a), collation_charset(collation),
+    const struct text text = {value_slice(a), collation_charset(collation)->id,
                               run->work_budget.waiter};
     int64_t b, count;
-    if (code->op == PROGRAM_LENGTH) return value_of_int(text_length(&text));
+    if (code->op == PROGRAM_LENGTH) return value_of_int((int64_t)substring_length(&text));
     if (code->op <= PROGRAM_SUBSTRING)
         return part_numbers(operands, &b, &count)
-                   ? value_of_string(part_by(code->op, &text, b, count), collation)
+                   ? value_of_string(substring_of(&text, code->op - PROGRAM_LEFT, b, count),
+                                     collation)
                    : value_null();
     enum letter_case to = code->op == PROGRAM_UPPER ? LETTER_UPPER : LETTER_LOWER;
     return value_of_string(in_case(run, collation, value_slice(a), to), collation);

@@ -47,9 +47,8 @@ static void link_mark_lazy(struct link *link) {
     list_push_last(&peers->lazy, &link->lazy);
 }
 
-static void frame_append(struct peers *peers, struct stream_bytes *bytes,
-                         const struct message *message,
-                         void (*encode)(struct writer *, const struct message *)) {
+void message_append(struct peers *peers, struct stream_bytes *bytes, const struct message *message,
+                    void (*encode)(struct writer *, const struct message *)) {
     size_t size = message_size(message);
     struct writer writer = writer_of(stream_bytes_room(bytes, size), size);
     encode(&writer, message);
@@ -61,17 +60,12 @@ static void frame_append(struct peers *peers, struct stream_bytes *bytes,
     peers->sent_bytes += size;
 }
 
-void message_append(struct peers *peers, struct stream_bytes *bytes,
-                    const struct message *message) {
-    frame_append(peers, bytes, message, message_encode);
-}
-
 void link_encode(struct link *link, const struct message *message) {
     const bool is_unchecked =
         message->header.kind == MESSAGE_ROWS && message->rows.rows.size > CHECKED_ROWS_BYTES_MAX &&
         channel_has_rings(&link->channel) && link->peers->format_level >= FORMAT_LEVEL_0_12;
-    frame_append(link->peers, &link->stream.out, message,
-                 is_unchecked ? message_encode_unchecked : message_encode);
+    message_append(link->peers, &link->stream.out, message,
+                   is_unchecked ? message_encode_unchecked : message_encode);
     /* Some messages share the system call and the wake-up of the next one. */
     const bool has_room = stream_bytes_held(&link->stream.out).size < WAITING_BYTES_MAX;
     if (has_room && message_is_lazy(message) &&

@@ -295,7 +295,7 @@ static void peer_queue(struct peers *peers, struct neighbour *peer, const struct
             clock_monotonic_us() + timeout_scaled(peers->options.timeout_scale, DEMAND_US);
         peer->retry_at_us = peers->deadline_us = 0;
     }
-    message_append(peers, &peer->queued, message);
+    message_append(peers, &peer->queued, message, message_encode);
 }
 
 static void peer_drop_queued(struct peers *peers, struct neighbour *peer) {

@@ -122,7 +122,8 @@ void listeners_close(struct peers *peers);
 
 /* ---- link.c ---- */
 
-void message_append(struct peers *peers, struct stream_bytes *bytes, const struct message *message);
+void message_append(struct peers *peers, struct stream_bytes *bytes, const struct message *message,
+                    void (*encode)(struct writer *, const struct message *));
 /* Makes the next flush send what the link holds. */
 void link_mark_dirty(struct link *link);
 void link_encode(struct link *link, const struct message *message);

@@ -8,6 +8,7 @@
 
 #include "base/meter.h"
 #include "base/yielding_copy.h"
+#include "row/text/substring.h"
 
 static enum status arg_convert(const struct expr *source, struct eval_context *context, char shape,
                                struct function_arg *arg) {
@@ -116,23 +117,12 @@ struct slice function_piece(struct eval_context *context, uint8_t charset, struc
 }
 
 size_t function_length(struct eval_context *context, uint8_t charset, struct slice text) {
-    struct slice piece;
-    size_t at = 0, length = 0;
-    while ((piece = function_piece(context, charset, text, &at)).size > 0)
-        length += charset_length(charset, piece);
-    return length;
+    return substring_length(&(struct text){text, charset, context->waiter});
 }
 
 size_t function_offset(struct eval_context *context, uint8_t charset, struct slice text,
                        uint64_t chars) {
-    size_t at = 0;
-    for (;;) {
-        size_t some = (size_t)MIN(chars, (uint64_t)WAIT_TURN_BYTES);
-        at += charset_offset(charset, slice_part(text, at, text.size), some);
-        chars -= some;
-        if (chars == 0 || at == text.size) return at;
-        expr_yield_now(context);
-    }
+    return substring_skip(&(struct text){text, charset, context->waiter}, 0, chars);
 }
 
 size_t function_find_bytes(struct eval_context *context, struct slice text, struct slice what) {

@@ -6,6 +6,7 @@
  */
 #include "base/yielding_copy.h"
 #include "row/text/backslash.h"
+#include "row/text/substring.h"
 #include "sql/function/private.h"
 
 /* ---- result types ---- */
@@ -271,54 +272,15 @@ struct value function_text_part(const struct expr *expr, struct eval_context *co
     return function_text_result(expr, part);
 }
 
-static enum status eval_left(const struct expr *expr, struct eval_context *context,
+/* Evaluates LEFT, RIGHT and SUBSTRING. */
+static enum status eval_part(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
-    struct function_input in;
-    enum status status = function_read(expr, context, "ti", &in, out);
-    if (status != STATUS_OK || in.is_null) return status;
-    struct slice text = in.args[0].text;
-    uint64_t count = (uint64_t)MAX(in.args[1].i, INT64_C(0));
-    text.size = function_offset(context, function_charset(expr), text, count);
-    *out = function_text_part(expr, context, text);
-    return STATUS_OK;
-}
-
-static enum status eval_right(const struct expr *expr, struct eval_context *context,
-                              struct value *out) {
-    struct function_input in;
-    enum status status = function_read(expr, context, "ti", &in, out);
-    if (status != STATUS_OK || in.is_null) return status;
-    struct slice text = in.args[0].text;
-    size_t chars = function_length(context, function_charset(expr), text);
-    size_t kept = (size_t)MIN((uint64_t)MAX(in.args[1].i, INT64_C(0)), (uint64_t)chars);
-    size_t from = function_offset(context, function_charset(expr), text, chars - kept);
-    *out = function_text_part(expr, context, slice_part(text, from, text.size));
-    return STATUS_OK;
-}
-
-/* Returns `count` characters starting at position `place`. Positions count from 1, or from the end
- * if negative. Position 0 gives an empty string. */
-static struct slice substring(struct eval_context *context, uint8_t charset, struct slice text,
-                              int64_t place, int64_t count) {
-    if (place < 0) {
-        int64_t chars = (int64_t)function_length(context, charset, text);
-        place = place < -chars ? 0 : chars + place + 1;
-    }
-    if (place <= 0 || count <= 0) return SLICE_EMPTY;
-    size_t from = function_offset(context, charset, text, (uint64_t)place - 1);
-    struct slice rest = slice_part(text, from, text.size);
-    rest.size = function_offset(context, charset, rest, (uint64_t)count);
-    return rest;
-}
-
-static enum status eval_substr(const struct expr *expr, struct eval_context *context,
-                               struct value *out) {
     struct function_input in;
     enum status status = function_read(expr, context, "tii", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
-    int64_t count = expr->arg_count == 3 ? in.args[2].i : INT64_MAX;
-    struct slice part =
-        substring(context, function_charset(expr), in.args[0].text, in.args[1].i, count);
+    const struct text text = {in.args[0].text, function_charset(expr), context->waiter};
+    const struct slice part = substring_of(&text, expr->function->kind - PROGRAM_LEFT, in.args[1].i,
+                                           expr->arg_count == 3 ? in.args[2].i : INT64_MAX);
     *out = function_text_part(expr, context, part);
     return STATUS_OK;
 }
@@ -604,7 +566,7 @@ static const struct function functions[] = {
     PURE_FUNCTION("INSERT", 4, 4, "biib", 0, resolve_insert, eval_insert),
     PURE_FUNCTION("LCASE", 1, 1, "s", 0, resolve_like_first, eval_lower, .kind = PROGRAM_LOWER,
                   .leakproof = LEAKPROOF_ON_STRING),
-    PURE_FUNCTION("LEFT", 2, 2, "bi", FUNCTION_BUILDS_DATES, resolve_part, eval_left,
+    PURE_FUNCTION("LEFT", 2, 2, "bi", FUNCTION_BUILDS_DATES, resolve_part, eval_part,
                   .kind = PROGRAM_LEFT),
     PURE_FUNCTION("LOWER", 1, 1, "s", 0, resolve_like_first, eval_lower, .kind = PROGRAM_LOWER,
                   .leakproof = LEAKPROOF_ON_STRING),
@@ -613,22 +575,22 @@ static const struct function functions[] = {
     PURE_FUNCTION("LTRIM", 1, 2, "ss", FUNCTION_BUILDS_DATES, resolve_trim, eval_ltrim),
     PURE_FUNCTION("MAKE_SET", 2, ANY, "i|s", FUNCTION_TAKES_NULL, resolve_chosen, eval_make_set,
                   .variant = CHOOSES_MANY),
-    PURE_FUNCTION("MID", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_substr,
+    PURE_FUNCTION("MID", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_part,
                   .kind = PROGRAM_SUBSTRING),
     PURE_FUNCTION("QUOTE", 1, 1, "s", FUNCTION_TAKES_NULL | FUNCTION_NEVER_NULL, resolve_quote,
                   eval_quote),
     PURE_FUNCTION("REPEAT", 2, 2, "si", FUNCTION_ALWAYS_NULLABLE, resolve_repeat, eval_repeat),
     PURE_FUNCTION("REPLACE", 3, 3, "sss", FUNCTION_BUILDS_DATES, resolve_replace, eval_replace),
     PURE_FUNCTION("REVERSE", 1, 1, "b", 0, resolve_like_first, eval_reverse),
-    PURE_FUNCTION("RIGHT", 2, 2, "bi", FUNCTION_BUILDS_DATES, resolve_part, eval_right,
+    PURE_FUNCTION("RIGHT", 2, 2, "bi", FUNCTION_BUILDS_DATES, resolve_part, eval_part,
                   .kind = PROGRAM_RIGHT),
     PURE_FUNCTION("RPAD", 3, 3, "bib", FUNCTION_ALWAYS_NULLABLE | FUNCTION_BUILDS_DATES,
                   resolve_pad, eval_rpad),
     PURE_FUNCTION("RTRIM", 1, 2, "ss", FUNCTION_BUILDS_DATES, resolve_trim, eval_rtrim),
     PURE_FUNCTION("SPACE", 1, 1, "i", FUNCTION_ALWAYS_NULLABLE, resolve_space, eval_space),
-    PURE_FUNCTION("SUBSTR", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_substr,
+    PURE_FUNCTION("SUBSTR", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_part,
                   .kind = PROGRAM_SUBSTRING),
-    PURE_FUNCTION("SUBSTRING", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_substr,
+    PURE_FUNCTION("SUBSTRING", 2, 3, "bii", FUNCTION_BUILDS_DATES, resolve_part, eval_part,
                   .kind = PROGRAM_SUBSTRING),
     PURE_FUNCTION("TRIM", 1, 2, "ss", FUNCTION_BUILDS_DATES, resolve_trim, eval_trim),
     PURE_FUNCTION("UCASE", 1, 1, "s", 0, resolve_like_first, eval_upper, .kind = PROGRAM_UPPER,

@@ -7,8 +7,6 @@
  *       cached afterwards if a row would be in its place.
  *   (PARTICIPANT-FILL-3) A read of the past takes its parts from the files at its snapshot, because
  *       memory may have only their tombstones.
- *   (PARTICIPANT-FILL-4) If only the program of a READ sees the filled row, the parts that it does
- *       not read are left out. Their bytes are undefined (PROGRAM-RUN-2).
  */
 #include "storage/txn/participant_fill.h"
 
@@ -21,22 +19,13 @@
 
 struct part_source {
     const struct fragment *fragment;
-    uint64_t point;                   /* The snapshot of a read of the past, or 0. */
-    const struct program_run *reader; /* The only reader of the filled row, or NULL. */
-    const struct row_layout *output;  /* The layout of a projected stub, or NULL. */
+    uint64_t point;                  /* The snapshot of a read of the past, or 0. */
+    const struct row_layout *output; /* The layout of a projected stub, or NULL. */
 };
 
-/* PARTICIPANT-FILL-4. A caller that asks for all cuts may return the row as it is. */
-static const struct program_run *only_reader(const struct position_scan *scan, uint64_t cuts) {
-    const struct message *message = scan->run->message;
-    const bool is_plain_read =
-        message->header.kind == MESSAGE_READ && message->read.joins.size == 0;
-    return is_plain_read && cuts != LOCAL_CUTS_ALL ? scan->program_run : NULL;
-}
-
-static struct part_source part_source_of(const struct position_scan *scan, uint64_t cuts) {
-    return (struct part_source){scan->table->fragment, scan->view.is_past ? scan->view.snapshot : 0,
-                                .reader = only_reader(scan, cuts)};
+static struct part_source part_source_of(const struct position_scan *scan) {
+    return (struct part_source){scan->table->fragment,
+                                .point = scan->view.is_past ? scan->view.snapshot : 0};
 }
 
 static enum status part_read(struct part_source source, struct slice key, struct arena *arena,
@@ -54,11 +43,7 @@ static enum status parts_read(struct part_source source, struct slice row_key,
     struct buffer key = buffer_of(slices->arena);
     enum status result = STATUS_OK;
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); key.size = 0) {
-        struct slice stored = SLICE_EMPTY;
-        if (!stub_part_is_read(stub, &part, source.reader)) {
-            buffer_append(slices, slice_of(&stored, sizeof stored));
-            continue;
-        }
+        struct slice stored;
         stub_part_key(stub, row_key, &part, &key);
         const enum status status = part_read(source, buffer_slice(&key), key.arena, &stored);
         if (status == STATUS_DAMAGED) return status;
@@ -122,14 +107,6 @@ uint64_t fill_accept_cuts(const struct position_scan *scan, struct slice row) {
                                  : local_stub_cuts_used(&stub, scan->program_run, SECTION_OUTPUT);
 }
 
-size_t fill_bytes(const struct position_scan *scan, struct slice row, uint64_t cuts) {
-    const struct stub stub = stub_open(row);
-    size_t bytes = 0;
-    for (struct stub_part part = {0}; cuts != 0 && local_stub_next_part(&stub, cuts, &part);)
-        if (stub_part_is_read(&stub, &part, only_reader(scan, cuts))) bytes += part.size;
-    return bytes;
-}
-
 /* PARTICIPANT-FILL-2. Loading a resident part marks it as used. */
 static void parts_cache(const struct position_scan *scan, struct slice row_key,
                         const struct stub *stub, uint64_t cuts) {
@@ -138,7 +115,6 @@ static void parts_cache(const struct position_scan *scan, struct slice row_key,
     if (is_long && scan->lock_mode != LOCK_NONE) return;
     struct buffer bytes = buffer_of(scan->run->out->arena);
     for (struct stub_part part = {0}; local_stub_next_part(stub, cuts, &part); bytes.size = 0) {
-        if (!stub_part_is_read(stub, &part, only_reader(scan, cuts))) continue;
         stub_part_key(stub, row_key, &part, &bytes);
         const struct fragment_key key = fragment_key_of(buffer_slice(&bytes));
         if (is_long && (fragment_is_resident(fragment, &key) ||
@@ -176,17 +152,16 @@ static enum scan_stop fill_into(struct position_scan *scan, struct slice key, ui
     struct scan_fill *fill = &scan->fill;
     const struct run *run = scan->run;
     const struct stub stub = stub_open(*row_io);
-    struct part_source source = part_source_of(scan, cuts);
+    struct part_source source = part_source_of(scan);
     if (out != &fill->bytes && scan->program != NULL &&
         program_output_layout(scan->program) != program_input_layout(scan->program))
         source.output = program_output_layout(scan->program);
     const uint32_t work_max =
         run->job_rows != 0 ? run->job_rows : run->shard->store->options.step_rows;
     if (fill->work >= work_max && scan->has_progress) return SCAN_STOP_FULL;
-    const size_t bytes = row_io->size + fill_bytes(scan, *row_io, cuts);
     const enum status status = fill_from(source, key, cuts, out, row_io);
     if (status != STATUS_OK) return fill_failed(scan, key, status);
-    const uint32_t work = (uint32_t)(bytes / FILLED_BYTES_PER_WORK_ROW);
+    const uint32_t work = (uint32_t)(row_io->size / FILLED_BYTES_PER_WORK_ROW);
     fill->work += work;
     run->shard->participants->work_left -= MIN(run->shard->participants->work_left, work);
     if (scan->has_cold_rows) parts_cache(scan, key, &stub, cuts);
@@ -234,7 +209,7 @@ void fill_prefetch(struct position_scan *scan, struct slice key, struct slice ro
     struct arena scratch;
     arena_open(&scratch, store->options.source, 0);
     struct buffer slices = buffer_of(&scratch);
-    (void)parts_read(part_source_of(scan, cuts), key, &stub, cuts, &slices);
+    (void)parts_read(part_source_of(scan), key, &stub, cuts, &slices);
     arena_close(&scratch);
-    scan->fill.prefetched_bytes += (uint32_t)fill_bytes(scan, row, cuts);
+    scan->fill.prefetched_bytes += (uint32_t)local_stub_cut_bytes(&stub, cuts);
 }

@@ -19,8 +19,6 @@ enum scan_stop fill_output(struct position_scan *scan, struct slice key, struct 
 /* These return the cuts that the scan's filter needs, and those that a row needs after it. */
 uint64_t fill_filter_cuts(const struct position_scan *scan, struct slice row);
 uint64_t fill_accept_cuts(const struct position_scan *scan, struct slice row);
-/* Returns the size of the parts that the scan would read for these cuts. */
-size_t fill_bytes(const struct position_scan *scan, struct slice row, uint64_t cuts);
 /* Requests the parts that a scan which waits for the disk will need for a later row of any kind. */
 void fill_prefetch(struct position_scan *scan, struct slice key, struct slice row);
 

@@ -28,7 +28,6 @@
 #include "base/work_budget.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
-#include "row/program/stub_output.h"
 #include "storage/lsm/lsm.h"
 #include "storage/rows/fragment_reindex.h"
 #include "storage/rows/fragment_tally.h"
@@ -322,7 +321,8 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
 /* Returns the size of a row with the values that the read fills in. */
 static inline size_t read_row_bytes(const struct position_scan *scan, struct slice row) {
     if (!row_is_local_stub(row)) return row.size;
-    return row.size + fill_bytes(scan, row, fill_accept_cuts(scan, row));
+    const struct stub stub = stub_open(row);
+    return row.size + local_stub_cut_bytes(&stub, fill_accept_cuts(scan, row));
 }
 
 /* Appends a row whose long values go straight from their parts into the reply. `output` is the

@@ -86,8 +86,8 @@ def test_a_summary_of_a_value_reads_and_sends_only_its_parts(cluster, ann, kind,
     cluster.wait_until_quiescent()
     for reader in READERS:
         assert cost_of(*(reader.format(e=summary) for summary in SUMMARIES)) < size / 2, reader
-    assert cost_of("SELECT LEFT(b, 20000) FROM t WHERE id = 1") < size * 0.7
-    if kind == "LONGBLOB":
+    if size > 2 << 20:  # The shard reads a shorter value as a whole.
+        assert cost_of("SELECT LEFT(b, 20000) FROM t WHERE id = 1") < size * 0.7
         assert cost_of("SELECT SUBSTRING(b, 300000, 9), RIGHT(b, 9) FROM t WHERE id = 2") < size * 0.7
 
 
