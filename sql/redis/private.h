@@ -375,8 +375,8 @@ static inline uint64_t redis_key_bytes(struct slice name, uint64_t value_bytes) 
 /* Returns the shard of a key in the client's database. Returns 0 if the table is missing, or has
  * triggers. */
 uint16_t redis_keyspace_shard(struct redis_group *group, struct slice name);
-/* (fiber) Returns TALLY_GROUP_COUNT tallies (row/table/expiry.h), of which those of the databases `first`
- * to `last` are valid. They last until the next scan. Returns NULL if the group has failed. */
+/* (fiber) Returns the tallies (row/table/expiry.h), of which those of the databases `first` to
+ * `last` are valid. They last until the next scan. Returns NULL if the group has failed. */
 const struct group_tally *redis_keyspace_tally(struct redis_group *group, uint8_t first,
                                                uint8_t last);
 /* Returns whether the operation has failed because the keyspace's table is missing. */
