@@ -158,10 +158,6 @@ struct stage *exec_hash_open(struct execution *execution, const struct plan_node
  * inner node's slots. It is NULL if the rows have spilled. */
 MUST_USE enum status exec_hash_build(struct stage *stage, struct execution *execution,
                                      const struct value_table **rows_out);
-/* Reads the constant tables in the inner side of an open hash join or nested loop join. Returns
- * STATUS_END if one of them leaves the join without rows (EXEC-JOIN-5). */
-MUST_USE enum status exec_join_read_constants(struct execution *execution,
-                                              const struct plan_node *node);
 struct stage *exec_loop_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_shard_join_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node);

@@ -11,8 +11,6 @@
  *   (EXEC-JOIN-3) If the inner rows do not fit into memory, all of them go to a spill file, and
  *       sql/exec/block_join.c performs the join.
  *   (EXEC-JOIN-4) The inner rows of an automatic index are read once for all runs of its subquery.
- *   (EXEC-JOIN-5) An inner side that is one unique key is read before those of the joins above it,
- *       like a constant table in MySQL. If it has no row, none of the other tables is read.
  */
 #include "base/yielding_copy.h"
 #include "row/program/bloom_filter.h"
@@ -42,7 +40,6 @@ struct kept_join_stage {
      * row. */
     struct holds *outer;
     bool is_read, has_matched;
-    bool has_begun; /* The inner rows are read, and no constant table is empty (EXEC-JOIN-5). */
 };
 
 static uint32_t key_count_of(const struct plan_node *node) {
@@ -265,41 +262,11 @@ static bool can_skip_outer(const struct kept_join_stage *self, const struct plan
            !plan->bound->assigns_variables;
 }
 
-/* Calls exec_join_read_constants for the joins from `top` down, up to a one-time filter. */
-static enum status chain_read_constants(struct execution *execution, const struct plan_node *top) {
-    enum status status = STATUS_OK;
-    for (const struct plan_node *node = top; status == STATUS_OK; node = node->input) {
-        const bool is_kept = node->kind == PLAN_HASH || node->kind == PLAN_LOOP;
-        if (!is_kept && node->kind != PLAN_LOOKUP && node->kind != PLAN_FILTER) break;
-        if (node != top && node->gate.count > 0) break;
-        if (is_kept) status = exec_join_read_constants(execution, node);
-    }
-    return status;
-}
-
-enum status exec_join_read_constants(struct execution *execution, const struct plan_node *node) {
-    const struct bound_statement *bound = execution->context->plan->bound;
-    struct kept_join_stage *self = (struct kept_join_stage *)execution->stages[node->number];
-    const struct plan_node *inner = node->inner;
-    if (exec_join_returns_unmatched(node->join) || inner->gate.count > 0 ||
-        exec_locks_rows(execution) || bound->assigns_variables || bound->has_routine ||
-        bound->has_volatile_call)
-        return STATUS_OK;
-    if (inner->kind != PLAN_SCAN)
-        return self->is_read ? STATUS_OK : chain_read_constants(execution, inner);
-    if (inner->scan->path->kind != ACCESS_POINT || !access_is_batched(inner->scan->path))
-        return STATUS_OK;
-    const enum status status = self->is_read ? STATUS_OK : read_inner(self, execution);
-    return status == STATUS_OK && self->rows.count + self->spilled_count == 0 ? STATUS_END : status;
-}
-
 static enum status kept_join_next(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
-    if (!self->has_begun) {
-        enum status status = chain_read_constants(execution, stage->node);
-        if (status == STATUS_OK && !self->is_read) status = read_inner(self, execution);
+    if (!self->is_read) {
+        enum status status = read_inner(self, execution);
         if (status != STATUS_OK) return status;
-        self->has_begun = true;
     }
     if (self->block != NULL) return block_join_next(self->block, execution, stage->input);
     if (can_skip_outer(self, execution->context->plan)) return STATUS_END;
@@ -324,7 +291,6 @@ static enum status kept_join_next(struct stage *stage, struct execution *executi
 static void kept_join_rewind(struct stage *stage, struct execution *execution) {
     struct kept_join_stage *self = (struct kept_join_stage *)stage;
     exec_release_hold(&self->outer);
-    self->has_begun = false;
     stage->input->rewind(stage->input, execution);
     /* An automatic index, the hash table that a correlated subquery builds of its table, serves all
      * runs of the subquery. So the inner rows are kept. */

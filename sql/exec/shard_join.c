@@ -209,12 +209,7 @@ static enum status shard_join_start(struct shard_join_stage *self, struct execut
     if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
         return STATUS_OK;
     for (uint32_t i = 0; i < plan->step_count; i++) bloom_filters_clear(&plan->steps[i], execution);
-    enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < plan->step_count && status == STATUS_OK; i++)
-        if (plan->steps[i].inner.table == NULL)
-            status = exec_join_read_constants(execution, plan->steps[i].node);
-    if (status == STATUS_OK)
-        status = broadcast_open(plan, execution, self->arena, &self->broadcast);
+    enum status status = broadcast_open(plan, execution, self->arena, &self->broadcast);
     exec_null_slots(execution, self->stage.node); /* The inner rows have passed through them. */
     if (status == STATUS_OK && self->broadcast.is_probed) return pass_start(self, execution);
     if (status != STATUS_OK || !self->broadcast.fits) return status;

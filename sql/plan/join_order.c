@@ -201,19 +201,6 @@ static double values_in_use(const struct search *search, const struct expr *side
     return span * COST_MARGIN < values ? sqrt(values * MAX(span, rows)) : values;
 }
 
-/* Returns the least selectivity of an equality that explains the rows which an unfinished execution
- * has looked up by the column `side`, or 0 if it has not. */
-static double selectivity_observed(const struct search *search, const struct expr *side,
-                                   const struct expr *key) {
-    if (side->kind != EXPR_COLUMN || side->table->kind != BOUND_BASE) return 0;
-    const struct access_observation *seen = plan_observed(search->planner, side->table);
-    const double key_rows = access_observed_key_rows(seen, side->table->base, side->column);
-    if (key_rows == 0) return 0;
-    const double rows = search->facts[__builtin_ctzll(relations_of_expr(search, side))].rows;
-    const double keys = search->facts[__builtin_ctzll(relations_of_expr(search, key))].rows;
-    return MIN(1.0, MIN(key_rows, (double)seen->row_count / MAX(keys, 1.0)) / MAX(rows, 1.0));
-}
-
 static double equality_selectivity(const struct search *search, const struct expr *left,
                                    const struct expr *right) {
     double left_values = side_values(search, left), right_values = side_values(search, right);
@@ -221,9 +208,7 @@ static double equality_selectivity(const struct search *search, const struct exp
     right_values = values_in_use(search, left, right, right_values);
     if (refers_to(search, left, right)) left_values = MIN(left_values, DISTINCT_UNKNOWN_MIN);
     if (refers_to(search, right, left)) right_values = MIN(right_values, DISTINCT_UNKNOWN_MIN);
-    const double observed =
-        fmax(selectivity_observed(search, left, right), selectivity_observed(search, right, left));
-    return fmax(observed, 1 / MAX(left_values, right_values));
+    return 1 / MAX(left_values, right_values);
 }
 
 static bool have_common_column(const struct edge *a, const struct edge *b) {
@@ -355,11 +340,6 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
     if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
     facts->rows = plan_matching_rows(search->planner, &want, path);
     const struct table_statistics *statistics = plan_statistics(search->planner, table->base);
-    const struct bound_table *chosen = search->where->chosen_table;
-    if (chosen != NULL && chosen != table && !path->is_sampled &&
-        !plan_statement_may_lock(search->planner))
-        facts->cost +=
-            cost_of_skew(path->rows, cost_frequent_rows(path, statistics, search->planner->sets));
     facts->table_rows =
         statistics != NULL ? MAX(1.0, (double)statistics->rows) : ASSUMED_TABLE_ROWS;
 }
@@ -418,8 +398,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     if (needs_one)
         found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS) * (1 + path->cold_row_cost);
     else if (found.is_possible && !plan_statement_may_lock(planner))
-        found.frequent_rows =
-            cost_frequent_rows(path, plan_statistics(planner, table->base), planner->sets);
+        found.frequent_rows = cost_frequent_rows(path, plan_statistics(planner, table->base));
     plan_release(planner, &mark);
     return found;
 }

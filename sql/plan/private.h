@@ -167,9 +167,6 @@ struct conditions {
     bool has_leader;
     bool has_whole_rows;  /* all tables are joined, so nondeterministic conditions may be placed */
     bool merges_barriers; /* The tables of security barriers join those of the block (BARRIER-2). */
-    /* After constant tables, the table whose key chooses the plan (rewrite/constant_table.c). Their
-     * values may be frequent keys of any other table. It is NULL in other plans. */
-    const struct bound_table *chosen_table;
     const struct bound_select *block; /* the block whose WHERE this is; NULL for an ON */
 };
 

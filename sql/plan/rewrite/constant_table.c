@@ -34,6 +34,7 @@
 
 #define RELATIONS_MAX  10 /* a larger join is not planned several times */
 #define CONDITIONS_MAX 64
+#define FREQUENT_MAX   3                  /* most values that get a plan of their own */
 #define KEY_ROWS_FEW   (2 * COST_REQUEST) /* so few rows of one value need no special plan */
 /* A frequent value has at least this many times the rows of an average one. */
 #define SKEW_MIN 4
@@ -45,7 +46,7 @@
 struct constant_key {
     const struct expr *equality;
     uint32_t value_side; /* the argument of `equality` that is the known value */
-    struct expr *frequent[FREQUENT_VALUES_MAX];
+    struct expr *frequent[FREQUENT_MAX];
     uint32_t frequent_count;
     double rows; /* of the most frequent value, or else of an average one */
 };
@@ -227,9 +228,8 @@ static bool key_weigh(struct planner *planner, const struct join_outer_side *res
     }
     const double rows = (double)statistics->rows;
     const double average = rows / distinct_values(table, statistics, column->column, rows);
-    struct frequent_value values[FREQUENT_VALUES_MAX];
-    const uint32_t count =
-        frequent_values(table, statistics, column->column, planner->sets, values);
+    struct frequent_value values[FREQUENT_MAX];
+    const uint32_t count = frequent_values(table, statistics, column->column, values, FREQUENT_MAX);
     key->rows = average;
     for (uint32_t i = 0; i < count; i++) {
         if (values[i].rows < MAX(ASSUMED_TABLE_ROWS, average * SKEW_MIN)) break;
@@ -246,8 +246,7 @@ static bool key_weigh(struct planner *planner, const struct join_outer_side *res
 }
 
 /* Finds the key with the most rows among those that compare one of the other tables with a slot of
- * `values`. A key with frequent values goes first, because only one key gets a choice of plans. The
- * equality of the result is NULL if no key pays. */
+ * `values`. Its equality is NULL if none pays. */
 static struct constant_key key_find(struct planner *planner, const struct join_outer_side *rest,
                                     const uint64_t *values) {
     struct constant_key best = {0};
@@ -259,9 +258,7 @@ static struct constant_key key_find(struct planner *planner, const struct join_o
         if (!slots_have(values, item->expr->args[key.value_side]->slot) ||
             slots_have(rest->known, column->slot) || !is_indexed(column))
             continue;
-        if (!key_weigh(planner, rest, item, &key)) continue;
-        const bool has_choice = key.frequent_count > 0;
-        if (has_choice == (best.frequent_count > 0) ? key.rows > best.rows : has_choice) best = key;
+        if (key_weigh(planner, rest, item, &key) && key.rows > best.rows) best = key;
     }
     return best;
 }
@@ -317,7 +314,6 @@ static enum status alternative_plan(struct planner *planner, const struct join_o
     struct join_relations relations = relations_of(planner, rest->relations, UINT64_MAX);
     for (uint32_t i = 0; i < where.count; i++)
         where.items[i].is_used |= is_implied(&where, &where.items[i]);
-    where.chosen_table = key->equality->args[1 - key->value_side]->table;
     if (place < key->frequent_count) conditions_assume(planner, &where, key, key->frequent[place]);
     const enum status status = join_relations_build(planner, &relations, &where, rest->known, out);
     if (status != STATUS_OK) return status;

@@ -76,10 +76,6 @@ def test_each_statement_does_little_work_and_has_the_effect_of_a_plainer_plan(cl
     ("SELECT MIN(id) FROM ticket WHERE day >= 950", 6000),
     ("SELECT t.id FROM ticket t JOIN shop s ON s.id = t.shop WHERE s.tier = 1 AND t.day >= 930 ORDER BY t.id DESC LIMIT 20", 3000),
     ("SELECT id FROM ticket t WHERE day >= 950 AND EXISTS (SELECT 1 FROM reply r WHERE r.ticket = t.id) ORDER BY id DESC LIMIT 1", 3000),
-    ("SELECT COUNT(*) FROM reply r JOIN ticket t ON t.id = r.ticket JOIN member m ON m.id = t.member JOIN shop s ON s.id = t.shop "
-     "WHERE t.shop = 1 AND s.tier = 0", 100),
-    *(("SELECT t.id FROM shop s, shop z, ticket t JOIN reply r ON r.ticket = t.id WHERE t.member = s.id AND r.author = z.id "
-       f"AND s.name = 'shop {member}' AND z.name = 'shop {author}' ORDER BY t.price, t.id LIMIT 20", 2000) for member, author in ((1, 290), (290, 1))),
     ("SELECT 1 FROM visit WHERE day >= 990 LIMIT 1", 3000),
     ("SELECT v.id FROM visit v JOIN shop s ON s.id = v.shop WHERE v.day >= 800 ORDER BY v.id DESC LIMIT 20", 3000),
 ))
