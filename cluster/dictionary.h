@@ -82,21 +82,4 @@ struct schema_cursor schema_seek_table(const struct schema *schema, struct slice
                                        struct slice name);
 struct schema_cursor schema_seek_database(const struct schema *schema, struct slice name);
 
-/* A copy of the objects of one dictionary version, which shares their memory. A cache of decoded
- * objects keeps one to find out what a newer version has changed. */
-struct kept_objects;
-struct kept_objects *kept_objects_open(struct arena *arena, struct chunk_source *source);
-void kept_objects_close(struct kept_objects *kept);
-/* Replaces the copy by the objects of `schema`. */
-void kept_objects_renew(struct kept_objects *kept, const struct schema *schema);
-/* An object that was added, replaced or dropped. The bytes are empty where it does not exist. */
-struct object_change {
-    struct slice database, name, before, after;
-    struct schema_cursor kept_cursor, cursor; /* Both are zeroed before the first search. */
-};
-/* Finds the next object in which `schema` differs from the copy, or returns false. It skips the
- * blocks of entries that both share, so a small change costs little in a large dictionary. */
-bool kept_objects_next_change(const struct kept_objects *kept, const struct schema *schema,
-                              struct object_change *change);
-
 #endif

@@ -169,28 +169,6 @@ struct schema_entry *cow_map_next(const struct cow_map *cow_map, struct cow_map_
     return NULL;
 }
 
-bool cow_map_next_difference(const struct cow_map *const maps[2], struct cow_map_place places[2],
-                             const struct schema_entry *entries_out[2]) {
-    struct cow_map_place next[2] = {places[0], places[1]};
-    for (;;) {
-        for (uint32_t i = 0; i < 2; i++) {
-            places[i] = next[i];
-            entries_out[i] = cow_map_next(maps[i], &next[i]);
-        }
-        if (entries_out[0] != entries_out[1]) break;
-        if (entries_out[0] == NULL) return false;
-        if (maps[0]->blocks[next[0].block] != maps[1]->blocks[next[1].block]) continue;
-        for (uint32_t i = 0; i < 2; i++) next[i] = (struct cow_map_place){next[i].block + 1, 0};
-    }
-    if (entries_out[0] != NULL && entries_out[1] != NULL) {
-        const int order = entry_compare(maps[0], entries_out[0], entries_out[1]);
-        if (order != 0) entries_out[order < 0] = NULL;
-    }
-    for (uint32_t i = 0; i < 2; i++)
-        if (entries_out[i] != NULL) places[i] = next[i];
-    return true;
-}
-
 struct schema_entry *cow_map_find(const struct cow_map *cow_map, const struct schema_entry *key) {
     struct cow_map_place place = cow_map_seek(cow_map, key);
     struct schema_entry *entry = cow_map_next(cow_map, &place);

@@ -55,10 +55,6 @@ struct schema_entry *cow_map_find(const struct cow_map *cow_map, const struct sc
 struct cow_map_place cow_map_seek(const struct cow_map *cow_map, const struct schema_entry *key);
 /* Returns the entry at *place and advances *place. Returns NULL at the end of the map. */
 struct schema_entry *cow_map_next(const struct cow_map *cow_map, struct cow_map_place *place);
-/* Advances both places past the next key whose entries differ in two maps, and returns those
- * entries, of which one may be NULL. Returns false if the rest of the maps is the same. */
-bool cow_map_next_difference(const struct cow_map *const maps[2], struct cow_map_place places[2],
-                             const struct schema_entry *entries_out[2]);
 /* Inserts `entry`, or replaces the entry with the same key. The map takes its own reference. */
 void cow_map_put(struct cow_map *cow_map, struct schema_entry *entry);
 void cow_map_remove(struct cow_map *cow_map, const struct schema_entry *key);

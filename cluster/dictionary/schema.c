@@ -689,40 +689,6 @@ bool schema_next_object(const struct schema *schema, struct slice database,
     return true;
 }
 
-struct kept_objects {
-    struct cow_map objects;
-};
-
-struct kept_objects *kept_objects_open(struct arena *arena, struct chunk_source *source) {
-    struct kept_objects *kept = arena_new(arena, struct kept_objects);
-    cow_map_open(&kept->objects, source, COW_MAP_BY_NAME);
-    return kept;
-}
-
-void kept_objects_close(struct kept_objects *kept) { cow_map_close(&kept->objects); }
-
-void kept_objects_renew(struct kept_objects *kept, const struct schema *schema) {
-    cow_map_close(&kept->objects);
-    cow_map_copy(&kept->objects, &schema->objects);
-}
-
-bool kept_objects_next_change(const struct kept_objects *kept, const struct schema *schema,
-                              struct object_change *change) {
-    const struct cow_map *const maps[2] = {&kept->objects, &schema->objects};
-    struct cow_map_place places[2] = {{change->kept_cursor.block, change->kept_cursor.at},
-                                      {change->cursor.block, change->cursor.at}};
-    const struct schema_entry *entries[2];
-    if (!cow_map_next_difference(maps, places, entries)) return false;
-    const struct schema_entry *named = entries[entries[0] == NULL];
-    *change = (struct object_change){.database = named->database,
-                                     .name = named->name,
-                                     .before = entries[0] == NULL ? SLICE_EMPTY : entries[0]->bytes,
-                                     .after = entries[1] == NULL ? SLICE_EMPTY : entries[1]->bytes,
-                                     .kept_cursor = {places[0].block, places[0].at, true},
-                                     .cursor = {places[1].block, places[1].at, true}};
-    return true;
-}
-
 void entry_table_open(struct entry_table *entry, const struct table *table, uint32_t index) {
     const struct index_table *index_table = &schema_table_of(table)->index_tables[index];
     CHECK(index_table->definition != NULL);

@@ -47,12 +47,10 @@ struct table;
 
 /* ---- tables ---- */
 
-/* The strings of which a column must equal one, or the LIKE pattern that it must match. They are
- * compared in the column's collation. */
-struct virtual_texts {
-    struct slice *items;
-    uint32_t count;
-    bool is_pattern; /* The only item is a pattern, whose escape character is the backslash. */
+/* The string that a column must equal, or the LIKE pattern that it must match, in its collation. */
+struct virtual_text {
+    struct slice text;
+    bool is_pattern; /* The escape character of a pattern is the backslash. */
 };
 
 /* The consumer of a virtual table's rows. */
@@ -64,9 +62,9 @@ struct virtual_reader {
     /* Returns whether a row with these values in the columns of the bit mask `known` could match
      * the query. The producer may skip rows that cannot. If this is NULL, all rows are wanted. */
     bool (*wants)(void *to, const struct value *values, uint64_t known);
-    /* Returns whether the query limits a column to some strings, so that the producer can seek
-     * them. The caller may change the list. This function may be NULL. */
-    bool (*limits)(void *to, uint32_t column, struct virtual_texts *texts_out);
+    /* Returns whether the query limits a column to a string, so that the producer can seek it.
+     * This function may be NULL. */
+    bool (*limits)(void *to, uint32_t column, struct virtual_text *text_out);
 };
 
 /* A table whose rows the SQL daemon generates, as in information_schema and performance_schema. */

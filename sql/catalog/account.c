@@ -1,19 +1,19 @@
 /* account.c: the stored format of accounts, and the list that logins and privilege checks search.
  *
- *   (ACCOUNT-1) The list starts with the hosts that have no wildcard. Host patterns follow, with a
+ *   (ACCOUNT-1) A login first tries the hosts that have no wildcard. Host patterns follow, with a
  *       later first wildcard before an earlier one, so '%' is last. Among equally specific hosts,
  *       named users come before the anonymous one. As in MySQL, a login uses the first account that
  *       matches.
- *   (ACCOUNT-2) A newer dictionary version replaces only the accounts that it has changed. The old
- *       ones stay in the list's arena. The list is rebuilt when that arena has doubled, when its
- *       arrays are full, or after many changes at once.
+ *   (ACCOUNT-2) The list is in the dictionary's order, so a binary search finds a user's accounts.
+ *       For a newer version, one merge pass compares the stored bytes, and decodes only those that
+ *       differ. Replaced accounts stay in the list's arena, which is emptied when it has doubled.
  */
 #include "sql/catalog/account.h"
 
 #include <stdlib.h>
 
 #include "base/format_level.h"
-#include "base/hash.h"
+#include "base/grow.h"
 #include "cluster/dictionary.h"
 #include "row/table/salvage_mark.h"
 #include "row/text/collation.h"
@@ -21,18 +21,26 @@
 #include "sql/catalog/routine.h"
 
 #define DATABASE          SLICE_LITERAL("mysql")
-#define CHANGES_MAX       64 /* A rebuild is cheaper than many moves within the sorted array. */
 #define GARBAGE_BYTES_MIN (64 * KIB)
 
+/* An account, and a copy of the dictionary object from which it was decoded. */
+struct listed {
+    struct slice name, bytes;
+    struct account *account;
+};
+
+struct listing {
+    struct listed *items;
+    uint32_t count, capacity;
+};
+
 struct account_list {
-    struct arena arena;           /* It is reset whenever the list is rebuilt (ACCOUNT-2). */
-    size_t built_bytes;           /* The size of the arena after the last rebuild. */
-    struct kept_objects *objects; /* The objects from which the accounts were decoded. */
-    struct account **accounts;    /* It has room for `capacity` accounts, a power of two. */
-    struct account **by_user;     /* A chained hash table, keyed by user name. */
+    struct arena arena;
+    size_t built_bytes;           /* The size of the arena after all accounts were last decoded. */
+    struct listing now, previous; /* The next renewal reuses the memory of `previous`. */
     uint64_t walk;
-    uint32_t count, capacity, version, password_count;
-    bool has_lost_roles;
+    uint32_t version;
+    bool has_password, has_lost_roles;
 };
 
 /* ---- the stored format ---- */
@@ -447,14 +455,10 @@ void account_tidy(struct account *account) {
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source) {
     struct account_list *list = arena_new(arena, struct account_list);
     arena_open(&list->arena, source, 0);
-    list->objects = kept_objects_open(arena, source);
     return list;
 }
 
-void account_list_close(struct account_list *list) {
-    kept_objects_close(list->objects);
-    arena_close(&list->arena);
-}
+void account_list_close(struct account_list *list) { arena_close(&list->arena); }
 
 uint32_t account_list_version(const struct account_list *list) { return list->version; }
 
@@ -478,140 +482,103 @@ static int by_rank(const void *a, const void *b) {
     return is_before(one, other) ? -1 : is_before(other, one);
 }
 
-static struct account **chain_of(const struct account_list *list, struct slice user) {
-    return &list->by_user[hash_bytes(user) & (list->capacity - 1)];
+void accounts_sort(struct account **accounts, uint32_t count) {
+    if (count > 0) qsort(accounts, count, sizeof *accounts, by_rank);
 }
 
-static struct account *chain_find(const struct account_list *list, struct slice user,
-                                  struct slice host) {
-    struct account *account = list->count > 0 ? *chain_of(list, user) : NULL;
-    while (account != NULL &&
-           !(slice_equal(account->user, user) && slice_equal_nocase(account->host, host)))
-        account = account->next_of_hash;
-    return account;
+/* Compares the name of an account's object with the names that begin with "account/`user`@". */
+static int name_order(struct slice name, struct slice user) {
+    const struct slice rest = slice_part(name, ACCOUNT_PREFIX.size, name.size);
+    const int order = slice_compare(slice_part(rest, 0, user.size), user);
+    if (order != 0) return order;
+    return rest.size == user.size ? -1 : rest.data[user.size] - '@';
 }
 
-/* Returns the index at which the account is in the list, or would be. */
-static uint32_t place_of(const struct account_list *list, const struct account *account) {
-    uint32_t low = 0, high = list->count;
+/* Returns the user's next account, or NULL. *place_io is 0 for the first call. */
+static struct account *next_of_user(const struct account_list *list, struct slice user,
+                                    uint32_t *place_io) {
+    const struct listed *items = list->now.items;
+    uint32_t low = *place_io, high = low == 0 ? list->now.count : low;
     while (low < high) {
         const uint32_t middle = low + (high - low) / 2;
-        if (is_before(list->accounts[middle], account))
+        if (name_order(items[middle].name, user) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    return low;
-}
-
-/* Returns NULL if the bytes are no account. */
-static struct account *list_decode(struct account_list *list, struct slice bytes) {
-    struct account *account = arena_new(&list->arena, struct account);
-    if (account_decode(bytes, &list->arena, account) != STATUS_OK) return NULL;
-    account->walk = arena_new(&list->arena, uint64_t);
-    return account;
-}
-
-static void list_insert(struct account_list *list, struct account *account, uint32_t place) {
-    struct account **at = &list->accounts[place], **chain = chain_of(list, account->user);
-    memmove(at + 1, at, (list->count++ - place) * sizeof *at);
-    *at = account;
-    account->next_of_hash = *chain;
-    *chain = account;
-    list->password_count += account->stored.size > 0;
-}
-
-static const struct account *list_remove_at(struct account_list *list, uint32_t place) {
-    struct account **at = &list->accounts[place], *account = *at;
-    struct account **chain = chain_of(list, account->user);
-    memmove(at, at + 1, (--list->count - place) * sizeof *at);
-    while (*chain != account) chain = &(*chain)->next_of_hash;
-    *chain = account->next_of_hash;
-    list->password_count -= account->stored.size > 0;
-    return account;
-}
-
-/* Resolves each of the account's roles to its own account. */
-static void roles_link(struct account_list *list, struct account *account) {
-    for (uint32_t i = 0; i < account->role_count; i++) {
-        struct account *role = chain_find(list, account->roles[i].user, account->roles[i].host);
-        account->roles[i].account = role;
-        if (role != NULL) role->may_be_granted = true;
-        list->has_lost_roles |= role == NULL;
+    /* A user's name may contain '@', so other users may have the same prefix. */
+    for (; low < list->now.count && name_order(items[low].name, user) == 0; low++) {
+        *place_io = low + 1;
+        if (slice_equal(items[low].account->user, user)) return items[low].account;
     }
+    return NULL;
 }
 
-static void roles_link_all(struct account_list *list) {
-    list->has_lost_roles = false;
-    for (uint32_t i = 0; i < list->count; i++) roles_link(list, list->accounts[i]);
-}
-
-static bool is_account(struct slice database, struct slice name) {
-    return slice_equal(database, DATABASE) && slice_has_prefix(name, ACCOUNT_PREFIX);
-}
-
-static void list_rebuild(struct account_list *list, const struct schema *schema) {
-    const struct schema_cursor first = schema_seek_object(schema, DATABASE, ACCOUNT_PREFIX);
-    struct schema_cursor cursor = first;
-    struct slice name, bytes;
-    uint32_t count = 0;
-    while (schema_next_object(schema, DATABASE, &cursor, &name, &bytes) &&
-           is_account(DATABASE, name))
-        count++;
-    arena_reset(&list->arena);
-    list->count = list->password_count = 0;
-    for (list->capacity = CHANGES_MAX; list->capacity < count + count / 4;) list->capacity *= 2;
-    list->accounts = arena_array(&list->arena, struct account *, list->capacity);
-    list->by_user = arena_alloc_zeroed(&list->arena, list->capacity * sizeof *list->by_user);
-    for (cursor = first; count > 0 && schema_next_object(schema, DATABASE, &cursor, &name, &bytes);
-         count--) {
-        struct account *account = list_decode(list, bytes);
-        if (account != NULL) list_insert(list, account, list->count);
+/* Appends the account of a dictionary object. `old` is the entry that may have the same bytes. */
+static void list_add(struct account_list *list, struct listed object, const struct listed *old) {
+    struct arena *arena = &list->arena;
+    struct listing *now = &list->now;
+    if (old != NULL && slice_equal(old->bytes, object.bytes)) {
+        object = *old;
+    } else {
+        object = (struct listed){arena_copy(arena, object.name), arena_copy(arena, object.bytes),
+                                 arena_new(arena, struct account)};
+        if (account_decode(object.bytes, arena, object.account) != STATUS_OK) return;
+        object.account->walk = arena_new(arena, uint64_t);
     }
-    qsort(list->accounts, list->count, sizeof *list->accounts, by_rank);
-    roles_link_all(list);
-    list->built_bytes = list->arena.used_bytes;
+    now->items = array_grow(arena, now->items, now->count, &now->capacity, sizeof *now->items);
+    now->items[now->count++] = object;
 }
 
-/* Applies the changes up to `schema`, or returns false if the list must be rebuilt (ACCOUNT-2). */
-static bool list_update(struct account_list *list, const struct schema *schema) {
-    uint32_t change_count = 0;
-    bool relinks = false;
-    for (struct object_change change = {0};
-         kept_objects_next_change(list->objects, schema, &change);) {
-        if (!is_account(change.database, change.name)) continue;
-        if (++change_count > CHANGES_MAX || list->count == list->capacity ||
-            list->arena.used_bytes > 2 * list->built_bytes + GARBAGE_BYTES_MIN)
-            return false;
-        const struct account *before = list_decode(list, change.before);
-        struct account *after = list_decode(list, change.after);
-        if (before != NULL) relinks |= list_remove_at(list, place_of(list, before))->may_be_granted;
-        if (after != NULL) {
-            list_insert(list, after, place_of(list, after));
-            roles_link(list, after);
+/* Resolves each role to its account, and computes the facts about all accounts. */
+static void list_link(struct account_list *list) {
+    list->has_password = list->has_lost_roles = false;
+    for (uint32_t i = 0; i < list->now.count; i++) {
+        struct account *account = list->now.items[i].account;
+        list->has_password |= account->stored.size > 0;
+        for (uint32_t r = 0; r < account->role_count; r++) {
+            struct account_role *role = &account->roles[r];
+            role->account = account_list_find(list, role->user, role->host);
+            list->has_lost_roles |= role->account == NULL;
         }
-        relinks |= list->has_lost_roles;
     }
-    if (relinks) roles_link_all(list);
-    return true;
 }
 
 void account_list_renew(struct account_list *list, const struct schema *schema) {
     if (schema_version(schema) <= list->version) return;
-    if (!list_update(list, schema)) list_rebuild(list, schema);
-    kept_objects_renew(list->objects, schema);
+    if (list->arena.used_bytes > 2 * list->built_bytes + GARBAGE_BYTES_MIN) {
+        arena_reset(&list->arena);
+        list->now = list->previous = (struct listing){0};
+    }
+    const struct listing old = list->now;
+    list->now = (struct listing){list->previous.items, 0, list->previous.capacity};
+    list->previous = old;
+    struct schema_cursor cursor = schema_seek_object(schema, DATABASE, ACCOUNT_PREFIX);
+    struct listed object = {0};
+    uint32_t at = 0;
+    while (schema_next_object(schema, DATABASE, &cursor, &object.name, &object.bytes) &&
+           slice_has_prefix(object.name, ACCOUNT_PREFIX)) {
+        int order = 1;
+        while (at < old.count && (order = slice_compare(old.items[at].name, object.name)) < 0) at++;
+        list_add(list, object, order == 0 ? &old.items[at++] : NULL);
+    }
+    list_link(list);
+    if (old.count == 0) list->built_bytes = list->arena.used_bytes;
     list->version = schema_version(schema);
 }
 
 /* ---- reading the list ---- */
 
 const struct account *account_list_at(const struct account_list *list, uint32_t place) {
-    return place < list->count ? list->accounts[place] : NULL;
+    return place < list->now.count ? list->now.items[place].account : NULL;
 }
 
 const struct account *account_list_find(const struct account_list *list, struct slice user,
                                         struct slice host) {
-    return chain_find(list, user, host);
+    const struct account *account;
+    for (uint32_t place = 0; (account = next_of_user(list, user, &place)) != NULL;)
+        if (slice_equal_nocase(account->host, host)) break;
+    return account;
 }
 
 const struct account *account_list_find_active(const struct account_list *list, struct slice user,
@@ -623,21 +590,17 @@ const struct account *account_list_find_active(const struct account_list *list, 
 const struct account *account_list_match(const struct account_list *list, struct slice user,
                                          struct slice host) {
     const struct slice users[] = {user, SLICE_EMPTY};
-    const struct account *first = NULL;
-    for (size_t i = 0; i < ARRAY_COUNT(users) && list->count > 0; i++) {
-        for (const struct account *account = *chain_of(list, users[i]); account != NULL;
-             account = account->next_of_hash) {
-            if (slice_equal(account->user, users[i]) &&
-                (first == NULL || is_before(account, first)) &&
+    const struct account *first = NULL, *account;
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++)
+        for (uint32_t place = 0; (account = next_of_user(list, users[i], &place)) != NULL;)
+            if ((first == NULL || is_before(account, first)) &&
                 (slice_equal_nocase(account->host, host) ||
                  collation_like(COLLATION_ASCII_GENERAL_CI, host, account->host, '\\')))
                 first = account;
-        }
-    }
     return first;
 }
 
-bool account_list_has_password(const struct account_list *list) { return list->password_count > 0; }
+bool account_list_has_password(const struct account_list *list) { return list->has_password; }
 
 bool account_list_has_lost_roles(const struct account_list *list) { return list->has_lost_roles; }
 

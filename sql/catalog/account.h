@@ -105,10 +105,7 @@ struct account {
     /* The password history, oldest first, including the current one. */
     struct account_password *past;
     uint32_t past_count;
-    /* The remaining fields are set only in the SQL daemon's account_list. */
-    bool may_be_granted;          /* If this is false, no account has this one as a role. */
-    uint64_t *walk;               /* The last traversal that has visited the account. */
-    struct account *next_of_hash; /* The list's hash chain. */
+    uint64_t *walk; /* In an account_list, the last traversal that has visited the account. */
 };
 
 /* Returns an id that distinguishes the account from earlier and later ones of the same name. It is
@@ -131,8 +128,9 @@ void account_list_close(struct account_list *list);
  * into the list. */
 void account_list_renew(struct account_list *list, const struct schema *schema);
 uint32_t account_list_version(const struct account_list *list);
-/* Returns the account at an index, or NULL past the end. The most specific host comes first, which
- * is the order in which a login tries them. */
+/* Sorts accounts into the order in which a login tries them, the most specific host first. */
+void accounts_sort(struct account **accounts, uint32_t count);
+/* Returns the account at an index, or NULL past the end. */
 const struct account *account_list_at(const struct account_list *list, uint32_t place);
 /* Returns the account with exactly this user and host pattern, or NULL. */
 const struct account *account_list_find(const struct account_list *list, struct slice user,

@@ -30,6 +30,7 @@ static enum status each_account(struct info_row *row, enum account_audience audi
         if (audience == SEES_ALL || (audience == SEES_REGULAR && is_regular) || account == own)
             accounts[count++] = account_copy(account, row->arena);
     }
+    accounts_sort(accounts, count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) status = visit(row, accounts[i]);
     return status;

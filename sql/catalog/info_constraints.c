@@ -3,7 +3,6 @@
  * ORMs and dump tools read them to find foreign keys. KEY_COLUMN_USAGE has a row for each column of
  * a constraint, and the other tables have a row for each constraint.
  */
-#include "base/grow.h"
 #include "cluster/table.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
@@ -18,38 +17,6 @@ static bool is_constraint(const struct table_definition *definition, uint32_t pl
     const struct index_definition *index = &definition->indexes[place];
     if (index->state != INDEX_PUBLIC) return false;
     return index->kind == INDEX_UNIQUE || (place == 0 && table_row_id_column(definition) < 0);
-}
-
-static uint64_t column_bit(const struct info_row *row, const char *name) {
-    return BIT((uint32_t)table_find_column(row->definition, slice_of_text(name)));
-}
-
-/* If the query names the parent tables of foreign keys, visits only tables with the names of their
- * children. `parent_schema` is the column with the parent's database. */
-static enum status each_child(struct info_row *row, const char *parent_schema,
-                              info_on_table *visit) {
-    const struct schema *schema = row->session->schema;
-    struct info_names databases, parents, *children = &row->tables;
-    if (!info_names_of(row, column_bit(row, parent_schema), &databases) ||
-        !info_names_of(row, column_bit(row, "REFERENCED_TABLE_NAME"), &parents) ||
-        databases.are_prefixes || databases.count > 1 || parents.are_prefixes)
-        return info_each_table(row, visit);
-    uint32_t capacity = 0;
-    for (uint32_t i = 0; i < parents.count; i++) {
-        const struct table_child_key *keys;
-        const uint32_t count =
-            schema_child_keys(schema, databases.items[0], parents.items[i], row->arena, &keys);
-        for (uint32_t k = 0; k < count; k++) {
-            const struct table *child = schema_table_by_id(schema, keys[k].table_id);
-            children->items = array_grow(row->arena, children->items, children->count, &capacity,
-                                         sizeof *children->items);
-            if (child != NULL) children->items[children->count++] = child->definition->name;
-            waiter_count(row->session->waiter, KIB);
-        }
-    }
-    if (children->count == 0) return STATUS_OK;
-    info_names_sort(children);
-    return info_each_table(row, visit);
 }
 
 /* ---- KEY_COLUMN_USAGE ---- */
@@ -107,7 +74,7 @@ static enum status rows_of_usage(struct info_row *row, const struct table_defini
 }
 
 enum status info_key_column_usage(struct info_row *row) {
-    return each_child(row, "REFERENCED_TABLE_SCHEMA", rows_of_usage);
+    return info_each_table(row, rows_of_usage);
 }
 
 /* ---- TABLE_CONSTRAINTS ---- */
@@ -229,5 +196,5 @@ static enum status rows_of_foreign_keys(struct info_row *row,
 }
 
 enum status info_referential_constraints(struct info_row *row) {
-    return each_child(row, "UNIQUE_CONSTRAINT_SCHEMA", rows_of_foreign_keys);
+    return info_each_table(row, rows_of_foreign_keys);
 }

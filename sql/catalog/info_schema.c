@@ -6,8 +6,6 @@
  */
 #include "sql/catalog/info_schema.h"
 
-#include <stdlib.h>
-
 #include "base/utf8.h"
 #include "row/text/collation.h"
 #include "row/text/name_case.h"
@@ -345,19 +343,6 @@ enum status info_emit(struct info_row *row) {
 
 /* ---- seeking in the dictionary ---- */
 
-static int by_bytes(const void *a, const void *b) {
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
-void info_names_sort(struct info_names *names) {
-    uint32_t kept = 0;
-    qsort(names->items, names->count, sizeof *names->items, by_bytes);
-    for (uint32_t i = 0; i < names->count; i++)
-        if (kept == 0 || !slice_equal(names->items[kept - 1], names->items[i]))
-            names->items[kept++] = names->items[i];
-    names->count = kept;
-}
-
 /* Cuts a LIKE pattern off at its first wildcard, and removes its escapes. Returns whether it had a
  * wildcard. */
 static bool pattern_cut(struct slice *pattern, struct arena *arena) {
@@ -374,76 +359,52 @@ static bool pattern_cut(struct slice *pattern, struct arena *arena) {
 
 /* The dictionary is sorted by bytes, so it serves only a binary collation, or the one that ignores
  * case where all stored names are folded (NAME-CASE-1). */
-static bool names_of_column(struct info_row *row, uint32_t column, struct info_names *out) {
+static bool name_of_column(struct info_row *row, uint32_t column, struct virtual_text *out) {
     const uint16_t collation = row->definition->columns[column].type.collation;
     const bool folds =
         collation == COLLATION_UTF8MB3_TOLOWER_CI && row->session->server->folds_names;
-    struct virtual_texts texts;
-    if ((collation != COLLATION_UTF8MB3_BIN && !folds) || !row->limits(row->to, column, &texts))
+    struct virtual_text name;
+    if ((collation != COLLATION_UTF8MB3_BIN && !folds) || !row->limits(row->to, column, &name) ||
+        name.text.size > NAME_FOLDED_BYTES_MAX || !utf8_is_valid(name.text))
         return false;
-    *out = (struct info_names){texts.items, texts.count, false};
-    for (struct slice *name = out->items; name < out->items + out->count; name++) {
-        if (name->size > NAME_FOLDED_BYTES_MAX || !utf8_is_valid(*name)) return false;
-        if (texts.is_pattern) out->are_prefixes = pattern_cut(name, row->arena);
-        /* An equality ignores trailing spaces, which no name of a client has. */
-        while (!texts.is_pattern && name->size > 0 && name->data[name->size - 1] == ' ')
-            name->size--;
-        if (folds) *name = name_fold(*name, row->arena);
-    }
-    info_names_sort(out);
+    /* An equality ignores trailing spaces, which no name of a client has. */
+    if (!name.is_pattern) name.text = slice_trim_end(name.text);
+    out->is_pattern = name.is_pattern && pattern_cut(&name.text, row->arena);
+    out->text = folds ? name_fold(name.text, row->arena) : name.text;
     return true;
 }
 
-static struct info_names names_of_one(struct info_row *row, struct slice name) {
-    struct slice *item = arena_new(row->arena, struct slice);
-    *item = name;
-    return (struct info_names){item, 1, name.size == 0};
-}
-
-bool info_names_of(struct info_row *row, uint64_t mask, struct info_names *names_out) {
-    for (uint32_t i = 0; row->limits != NULL && i < MIN(row->count, 64u); i++)
-        if ((mask >> i & 1) != 0 && names_of_column(row, i, names_out)) return true;
-    *names_out = names_of_one(row, SLICE_EMPTY);
-    return false;
-}
-
-/* Returns the next name of the walk's kind. A cursor that has not begun starts at `from`. */
-static bool walk_step(const struct schema *schema, struct info_walk *walk, struct slice from,
-                      struct slice *name_out) {
-    struct schema_cursor *cursor = &walk->cursor;
-    struct slice bytes;
-    if (walk->database.size == 0) {
-        if (!cursor->is_begun) *cursor = schema_seek_database(schema, from);
-        return schema_next_database(schema, cursor, name_out);
-    }
-    if (walk->prefix.size == 0) {
-        if (!cursor->is_begun) *cursor = schema_seek_table(schema, walk->database, from);
-        return schema_next_table(schema, walk->database, cursor, name_out);
-    }
-    if (!cursor->is_begun) *cursor = schema_seek_object(schema, walk->database, from);
-    return schema_next_object(schema, walk->database, cursor, name_out, &bytes);
+/* Seeks the name that a SHOW gives, or to which the query limits a column, or else the first. */
+static void walk_begin(struct info_row *row, struct info_walk *walk) {
+    const struct schema *schema = row->session->schema;
+    const bool is_inside = walk->database.size > 0;
+    const uint64_t mask = is_inside ? row->table_columns : row->database_columns;
+    const struct slice only = is_inside ? row->table : row->database;
+    struct virtual_text name = {only, only.size == 0};
+    for (uint32_t i = 0; only.size == 0 && row->limits != NULL && i < MIN(row->count, 64u); i++)
+        if ((mask >> i & 1) != 0 && name_of_column(row, i, &name)) break;
+    struct buffer wanted = buffer_of(row->arena);
+    buffer_append(&wanted, walk->prefix);
+    buffer_append(&wanted, name.text);
+    walk->wanted = buffer_slice(&wanted);
+    walk->is_exact = !name.is_pattern;
+    walk->cursor = !is_inside ? schema_seek_database(schema, walk->wanted)
+                   : walk->prefix.size == 0
+                       ? schema_seek_table(schema, walk->database, walk->wanted)
+                       : schema_seek_object(schema, walk->database, walk->wanted);
 }
 
 bool info_walk_next(struct info_row *row, struct info_walk *walk, struct slice *name_out) {
-    const bool is_inside = walk->database.size > 0;
-    struct info_names *names = is_inside ? &row->tables : &row->databases;
-    const struct slice only = is_inside ? row->table : row->database;
-    if (names->items == NULL && only.size > 0) *names = names_of_one(row, only);
-    if (names->items == NULL)
-        info_names_of(row, is_inside ? row->table_columns : row->database_columns, names);
-    for (; walk->at < names->count; walk->at++, walk->cursor.is_begun = false) {
-        uint8_t bytes[2 * NAME_FOLDED_BYTES_MAX];
-        struct writer writer = writer_of(bytes, sizeof bytes);
-        writer_bytes(&writer, walk->prefix);
-        writer_bytes(&writer, names->items[walk->at]);
-        const struct slice from = writer_written(&writer);
-        struct slice found;
-        waiter_count(row->session->waiter, from.size);
-        if (writer.failed || !walk_step(row->session->schema, walk, from, &found)) continue;
-        if (names->are_prefixes ? slice_has_prefix(found, from) : slice_equal(found, from)) {
-            *name_out = slice_part(found, walk->prefix.size, found.size);
-            return true;
-        }
-    }
-    return false;
+    const struct schema *schema = row->session->schema;
+    struct schema_cursor *cursor = &walk->cursor;
+    struct slice name, bytes;
+    if (!cursor->is_begun) walk_begin(row, walk);
+    waiter_count(row->session->waiter, walk->wanted.size);
+    const bool has_next = walk->database.size == 0 ? schema_next_database(schema, cursor, &name)
+                          : walk->prefix.size == 0
+                              ? schema_next_table(schema, walk->database, cursor, &name)
+                              : schema_next_object(schema, walk->database, cursor, &name, &bytes);
+    if (!has_next || !slice_has_prefix(name, walk->wanted)) return false;
+    *name_out = slice_part(name, walk->prefix.size, name.size);
+    return !walk->is_exact || name.size == walk->wanted.size;
 }

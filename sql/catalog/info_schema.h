@@ -18,7 +18,7 @@ struct table;
 struct table_definition;
 struct value;
 struct virtual_table;
-struct virtual_texts;
+struct virtual_text;
 
 /* Builds the definitions of all virtual tables in `arena`, once for each server. */
 struct info_schema *info_schema_open(struct arena *arena);
@@ -51,13 +51,6 @@ MUST_USE enum status info_time_zones_load(struct session *session,
  * needs SELECT on it, as in MySQL, or PROCESS. Fails with ER_TABLEACCESS_DENIED_ERROR (1142). */
 MUST_USE enum status info_check_performance_table(struct session *session, const char *table);
 
-/* The names that a query can want, in ascending order. An empty prefix stands for all names. */
-struct info_names {
-    struct slice *items;
-    uint32_t count;
-    bool are_prefixes;
-};
-
 /* The state of generating a virtual table's rows. A generator adds one value for each column, from
  * left to right, and then calls info_emit. */
 struct info_row {
@@ -73,10 +66,8 @@ struct info_row {
     /* Tests a partial row against the query's conditions, as in struct virtual_reader. `known` has
      * a bit for each column that is set. NULL accepts all rows. */
     bool (*wants)(void *to, const struct value *values, uint64_t known);
-    /* Finds the strings to which the query limits a column, as in struct virtual_reader. */
-    bool (*limits)(void *to, uint32_t column, struct virtual_texts *texts_out);
-    /* The stored databases and tables to visit. `items` is NULL until a walk needs them. */
-    struct info_names databases, tables;
+    /* Finds the string to which the query limits a column, as in struct virtual_reader. */
+    bool (*limits)(void *to, uint32_t column, struct virtual_text *text_out);
     /* The columns that hold a database's or a table's name, as bits for `wants`. */
     uint64_t database_columns, table_columns;
     struct value *values;
@@ -125,19 +116,14 @@ MUST_USE enum status info_emit(struct info_row *row);
 
 /* ---- seeking in the dictionary ---- */
 
-/* Finds the names to which the query limits one of the columns in the bit mask. Otherwise it
- * returns false, and lists all names. */
-bool info_names_of(struct info_row *row, uint64_t mask, struct info_names *names_out);
-/* Sorts the names, and removes duplicates. */
-void info_names_sort(struct info_names *names);
-
 /* An iteration over those names in the dictionary that the query can want, in their order. The
  * caller sets the first two fields to iterate within a database, and zeroes the others. */
 struct info_walk {
     struct slice database;
     /* The prefix of objects that are named after a table or view. It is empty for tables. */
     struct slice prefix;
-    uint32_t at; /* The index of the wanted name at which the cursor is. */
+    struct slice wanted; /* The wanted name after `prefix`, or the start of all wanted names. */
+    bool is_exact;       /* `wanted` is a whole name. */
     struct schema_cursor cursor;
 };
 /* Finds the next name, without the prefix, or returns false. info_wants may still refuse it. */

@@ -145,8 +145,6 @@ void role_forget(struct user_changes *changes, struct slice user, struct slice h
     struct account_list *list = changes->session->server->accounts;
     const struct account *holder;
     account_list_renew(list, changes->session->schema);
-    const struct account *stored = account_list_find(list, user, host);
-    if (stored != NULL && !stored->may_be_granted) return;
     for (uint32_t i = 0; (holder = account_list_at(list, i)) != NULL; i++) {
         if (account_role_find(holder, user, host) == NULL) continue;
         struct account *account = user_changes_edit(changes, holder);

@@ -16,7 +16,7 @@
  *       next.
  *   (EXEC-DERIVED-3) A virtual table's conditions are evaluated as soon as the columns that they
  *       read are known, before the rest of the row is built. So a query about one of 50,000 tables
- *       builds one row. The table may also ask for the names in the conditions, and seek them.
+ *       builds one row. The table may also ask for the name in a condition, and seek it.
  */
 #include "sql/exec/row_set.h"
 
@@ -336,36 +336,29 @@ static bool virtual_wants(void *to, const struct value *values, uint64_t known) 
     return is_wanted;
 }
 
-/* Finds the strings with which an equality, an IN or a LIKE compares the column. */
-static bool texts_of(const struct expr *condition, const struct virtual_target *target,
-                     uint32_t column, struct virtual_texts *out) {
+/* Finds the string with which an equality or a LIKE compares the column. */
+static bool text_of(const struct expr *condition, const struct virtual_target *target,
+                    uint32_t column, struct virtual_text *out) {
     const struct bound_table *table = target->stage->stage.node->table;
     struct execution *execution = target->execution;
     const bool is_equality = condition->kind == EXPR_COMPARE && condition->operation == PROGRAM_EQ;
     const bool is_like =
         condition->kind == EXPR_LIKE && condition->arg_count == 2 && condition->operation == '\\';
-    if (!is_equality && !is_like && condition->kind != EXPR_IN) return false;
+    if (!is_equality && !is_like) return false;
     const uint32_t place = is_equality && condition->args[1]->kind == EXPR_COLUMN;
-    const struct expr *subject = condition->args[place];
+    const struct expr *subject = condition->args[place], *other = condition->args[1 - place];
+    struct value value;
     if ((condition->flags & EXPR_IS_NEGATED) != 0 || subject->kind != EXPR_COLUMN ||
-        !is_about(subject, table, BIT(column)) || condition->collation != subject->type.collation)
+        !is_about(subject, table, BIT(column)) || condition->collation != subject->type.collation ||
+        !is_about(other, table, 0) || expr_eval(other, execution->eval, &value) != STATUS_OK ||
+        value.kind != VALUE_STRING)
         return false;
-    *out = (struct virtual_texts){arena_array(execution->arena, struct slice, condition->arg_count),
-                                  0, is_like};
-    for (uint32_t i = 0; i < condition->arg_count; i++) {
-        struct value value;
-        if (i == place) continue;
-        if (!is_about(condition->args[i], table, 0) ||
-            expr_eval(condition->args[i], execution->eval, &value) != STATUS_OK ||
-            value.kind != VALUE_STRING)
-            return false;
-        out->items[out->count++] = arena_copy(execution->arena, value_slice(&value));
-    }
+    *out = (struct virtual_text){value_slice(&value), is_like};
     return true;
 }
 
 /* Like virtual_wants, this discards errors and warnings. */
-static bool virtual_limits(void *to, uint32_t column, struct virtual_texts *texts_out) {
+static bool virtual_limits(void *to, uint32_t column, struct virtual_text *text_out) {
     const struct virtual_target *target = to;
     const struct plan_node *above = target->stage->stage.node->above;
     struct eval_context *eval = target->execution->eval;
@@ -374,7 +367,7 @@ static bool virtual_limits(void *to, uint32_t column, struct virtual_texts *text
     diagnostics_open(&discarded, target->execution->arena, 0);
     eval->diagnostics = &discarded;
     for (uint32_t i = 0; i < above->filter.condition_count && !is_limited; i++)
-        is_limited = texts_of(above->filter.conditions[i], target, column, texts_out);
+        is_limited = text_of(above->filter.conditions[i], target, column, text_out);
     eval->diagnostics = original;
     return is_limited;
 }

@@ -162,8 +162,8 @@ struct projection {
     uint16_t like_collation;
     struct value *values;
     enum status (*emit)(void *to, const struct value *values);
-    bool (*wants)(void *to, const struct value *values, uint64_t known);  /* It may be NULL. */
-    bool (*limits)(void *to, uint32_t column, struct virtual_texts *out); /* It may be NULL. */
+    bool (*wants)(void *to, const struct value *values, uint64_t known); /* It may be NULL. */
+    bool (*limits)(void *to, uint32_t column, struct virtual_text *out); /* It may be NULL. */
     void *to;
 };
 
@@ -251,18 +251,16 @@ static bool projection_wants_variable(void *context, const struct value *values,
 }
 
 /* Limits a column of the source by the statement's LIKE or WHERE. */
-static bool projection_limits(void *context, uint32_t source, struct virtual_texts *texts_out) {
+static bool projection_limits(void *context, uint32_t source, struct virtual_text *text_out) {
     const struct projection *projection = context;
     const struct show_list *list = projection->show->list;
     if (projection->show->ast->has_like && list->columns[like_column(list)].source == source) {
-        struct slice *pattern = arena_new(projection->show->session->frame->arena, struct slice);
-        *pattern = projection->like;
-        *texts_out = (struct virtual_texts){pattern, 1, true};
+        *text_out = (struct virtual_text){projection->like, true};
         return true;
     }
     for (uint32_t i = 0; projection->limits != NULL && i < list->column_count; i++)
         if (list->columns[i].source == source)
-            return projection->limits(projection->to, i, texts_out);
+            return projection->limits(projection->to, i, text_out);
     return false;
 }
 

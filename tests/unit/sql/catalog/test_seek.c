@@ -71,14 +71,9 @@ Test(seek, a_query_that_names_a_table_seeks_it) {
     expect_seek(FROM("key_column_usage") ONE, "t7");
     expect_seek(FROM("table_constraints") ONE, "t7");
     expect_seek(FROM("views") "'test' = table_schema AND table_name = 'v7  '", "v7");
-    expect_seek(FROM("tables") "table_schema = 'test' AND table_name IN ('v1', 't1', 'u', 't1')",
-                "t1\nv1");
     expect_seek(FROM("tables") "table_schema = 'test' AND table_name LIKE 't14_' LIMIT 1", "t140");
     expect_seek(FROM("tables") "table_schema = 'test' AND table_name = ''", "");
     expect_seek(FROM("referential_constraints") "constraint_schema = 'test' AND table_name = 'a_b'",
-                "a_b");
-    expect_seek(FROM("key_column_usage") "table_schema = 'test' AND referenced_table_name = 't7' "
-                                         "AND referenced_table_schema = 'test'",
                 "a_b");
     expect_seek(FROM("key_column_usage k JOIN information_schema.table_constraints c "
                      "USING (table_schema, table_name, constraint_name)") ONE,
@@ -119,12 +114,19 @@ Test(seek, other_comparisons_find_all_their_names) {
 
 Test(seek, a_change_decodes_only_its_accounts) {
     for (uint32_t i = 0; i < ACCOUNT_COUNT; i++) run("CREATE USER u%u", i, 0);
-    expect_seek("CREATE TABLE t (id INT PRIMARY KEY)", NULL);
-    expect_seek("CREATE USER x", NULL);
-    expect_seek("GRANT SELECT ON t TO x", NULL);
-    expect_seek("SHOW GRANTS FOR x", NULL);
-    expect_seek("DROP USER x", NULL);
-    expect_seek("DROP TABLE t", NULL);
+    const struct account_list *list = session_world_session(world, 0)->server->accounts;
+    run("SHOW GRANTS FOR u%u", 7, 0);
+    /* Decoding the account again would undo this. */
+    struct account *kept =
+        (struct account *)account_list_find(list, SLICE_LITERAL("u7"), SLICE_LITERAL("%"));
+    kept->comment = SLICE_LITERAL("kept");
+    run("CREATE TABLE t (id INT PRIMARY KEY)", 0, 0);
+    run("CREATE USER x", 0, 0);
+    run("GRANT SELECT ON t TO x", 0, 0);
+    run("DROP USER x", 0, 0);
+    run("SHOW GRANTS FOR u%u", 7, 0);
+    cr_assert(slice_equal(account_list_find(list, SLICE_LITERAL("u7"), SLICE_LITERAL("%"))->comment,
+                          SLICE_LITERAL("kept")));
 }
 
 /* Compares the daemon's list with one that has decoded the same dictionary at once. */
@@ -158,13 +160,10 @@ static void expect_list_is_current(void) {
 
 Test(seek, the_list_of_accounts_follows_random_changes) {
     static const char *const changes[] = {
-        "CREATE USER u%u, u%u@h",
-        "CREATE USER u%u, u%u@'h%%'",
-        "DROP USER IF EXISTS u%u, u%u@h",
-        "RENAME USER u%u TO u%u@h",
-        "GRANT u%u TO u%u",
-        "GRANT RELOAD ON *.* TO u%u, u%u",
-        "ALTER USER u%u IDENTIFIED BY '%u'",
+        "CREATE USER u%u, u%u@h",          "CREATE USER u%u, u%u@'h%%'",
+        "CREATE USER 'u%u@', 'u%u@h'@h",   "DROP USER IF EXISTS u%u, u%u@h",
+        "RENAME USER u%u TO u%u@h",        "GRANT u%u TO u%u",
+        "GRANT RELOAD ON *.* TO u%u, u%u", "ALTER USER u%u IDENTIFIED BY '%u'",
         "ALTER USER u%u DEFAULT ROLE u%u",
     };
     struct random random;
