@@ -124,6 +124,8 @@ static enum status counter_draw_new(struct insertion *insertion, uint64_t count)
     struct counter_state *counter = &insertion->counter;
     struct id_memo *memo = insertion->execution->context->id_memo;
     uint64_t table_id = insertion->table->definition->id;
+    if (counter->raise_to != 0 && dml_is_holding(insertion->execution))
+        return dml_hold_fail(insertion->execution->context->hold); /* DML-INSERT-8 */
     /* Raise the table's sequence first, so that the new range lies above the AUTO_INCREMENT values
      * that earlier rows gave explicitly. */
     enum status status = insertion_raise_counter(insertion);

@@ -459,17 +459,16 @@ static enum status send_row(struct insertion *insertion) {
     return status == STATUS_OK && is_there ? fire(insertion, AST_AFTER) : status;
 }
 
-/* Goes on as if the current row had been written. Returns END while the batch has room. An upsert
- * runs the AFTER triggers later, when it knows what becomes of the row. */
+/* Goes on as if the current row had been written. Returns END while the batch has room. */
 static enum status hold_row(struct insertion *insertion) {
     struct dml_batch *batch = &insertion->batch;
     const struct exec_context *context = insertion->execution->context;
-    enum status status = insertion->is_upsert ? STATUS_OK : fire(insertion, AST_AFTER);
-    if (status != STATUS_OK || batch->count == 0) return status;
+    enum status status = fire(insertion, AST_AFTER);
+    if (status != STATUS_OK) return status;
     if (!dml_batch_is_full(batch) && !dml_row_is_long(context->eval->arena->used_bytes))
         return STATUS_END;
     status = send_batch(insertion, WRITE_PART);
-    if (status == STATUS_OK) status = dml_hold_send_rows(context->hold, context);
+    if (status == STATUS_OK) status = dml_hold_send_rows(context->hold);
     return status == STATUS_OK ? insertion_raise_counter(insertion) : status; /* DML-INSERT-8 */
 }
 
@@ -661,11 +660,10 @@ static bool is_upsert(const struct bound_insert *plan) {
 
 static void hold_open(struct insertion *insertion) {
     const struct bound_insert *plan = insertion->plan;
-    const struct exec_context *context = insertion->execution->context;
-    if (plan->reads_target || plan->reads_source_columns || insertion->batch.is_one_change ||
-        insertion->group.index >= 0 || context->insert_id != 0)
+    if (plan->reads_target || insertion->is_upsert || insertion->batch.is_one_change ||
+        insertion->group.index >= 0 || insertion->execution->context->insert_id != 0)
         return;
-    dml_hold_attach(&insertion->batch, insertion->is_upsert ? NULL : send_held);
+    dml_hold_attach(&insertion->batch);
     if (plan->query == NULL) dml_hold_begin(insertion->execution);
 }
 
@@ -758,8 +756,6 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     status = dml_hold_end(execution, status);
     if (status == STATUS_OK && execution->context->hold != NULL)
         status = insertion_raise_counter(&insertion); /* DML-INSERT-8 */
-    result->is_id_held =
-        status == STATUS_OK && insertion.joins_hold && insertion.batch.writes[0].needs_counter;
     result->has_used_insert_id =
         execution->context->insert_id != 0 && insertion.counter.drawn.next != 0;
     if (status == STATUS_OK) insertion_result(&insertion, result);
@@ -785,24 +781,15 @@ static enum status number_held_row(struct insertion *insertion, struct row_write
 }
 
 enum status dml_insert_held(struct execution *execution, const struct row_write *writes,
-                            uint64_t *last_id_out) {
-    struct bound_insert *plan = execution->context->plan->bound->insert;
-    const uint32_t count = plan->row_count;
+                            struct counter_state *counter_out) {
     struct insertion insertion;
     insertion_open(&insertion, execution);
     enum status status = insertion_group_open(&insertion);
-    for (uint32_t at = 0; at < count && status == STATUS_OK;) {
-        /* Each run of generated values is reserved as a VALUES list is, which leaves no gap. */
-        uint32_t end = at + 1;
-        while (end < count && writes[end].needs_counter == writes[at].needs_counter) end++;
-        plan->row_count = end - at;
-        for (; at < end && status == STATUS_OK; at++) {
-            status = number_held_row(&insertion, writes[at]);
-            if (status == STATUS_OK && dml_batch_is_full(&insertion.batch))
-                status = send_held(&insertion.batch);
-        }
-        if (writes[end - 1].needs_counter) *last_id_out = insertion.counter.last_value;
+    for (uint32_t at = 0; at < insertion.plan->row_count && status == STATUS_OK; at++) {
+        status = number_held_row(&insertion, writes[at]);
+        if (status == STATUS_OK && dml_batch_is_full(&insertion.batch))
+            status = send_held(&insertion.batch);
     }
-    if (status == STATUS_OK) status = send_held(&insertion.batch);
-    return status == STATUS_OK ? insertion_raise_counter(&insertion) : status; /* DML-INSERT-8 */
+    *counter_out = insertion.counter;
+    return status == STATUS_OK ? send_held(&insertion.batch) : status;
 }

@@ -36,11 +36,6 @@ struct counter_group {
     uint64_t largest;  /* The value that was generated for that row, or else 0. */
 };
 
-/* The nested statements and the warnings of a statement so far. */
-struct program_marks {
-    uint64_t statements, warnings;
-};
-
 struct insertion {
     struct execution *execution;
     const struct bound_insert *plan;
@@ -84,7 +79,6 @@ struct insertion {
     /* The columns of the SELECT that ON DUPLICATE KEY UPDATE reads, saved for each row. NULL if
      * none are saved. */
     struct source_values *source;
-    struct program_marks marks; /* Their values when the current batch began. */
     /* Row counts. `touched` counts the rows that ON DUPLICATE KEY UPDATE found, changed or not. */
     uint64_t deleted, updated, touched;
 };
@@ -175,5 +169,9 @@ void insertion_source_save(struct insertion *insertion);
 void insertion_source_load(struct insertion *insertion, uint32_t at);
 void insertion_source_mark(struct insertion *insertion);
 void insertion_source_restore(struct insertion *insertion);
+
+/* Inserts held rows, as many as the plan says. The caller raises the sequence (HOLD-4). */
+MUST_USE enum status dml_insert_held(struct execution *execution, const struct row_write *writes,
+                                     struct counter_state *counter_out);
 
 #endif

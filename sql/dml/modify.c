@@ -306,7 +306,6 @@ static enum status raise_counter(struct modification *modification, uint32_t tar
  * if IGNORE skips a write. */
 static enum status send_held(struct dml_batch *batch) {
     struct modification *modification = batch->context;
-    if (modification->keeping != KEEP_BATCH) return STATUS_OK;
     const uint64_t ignored = batch->ignored;
     const enum status status = dml_batch_send(batch, WRITE_PART);
     modification->held_count = 0;
@@ -436,7 +435,7 @@ static enum status targets_open(struct modification *modification) {
     }
     modification->values = arena_array(execution->arena, struct value, width);
     if (bound->source->table_count > 1) join_open(modification);
-    if (count == 1) dml_hold_attach(modification->batches, send_held);
+    if (count == 1) dml_hold_attach(modification->batches);
     return status;
 }
 

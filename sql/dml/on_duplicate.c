@@ -11,8 +11,7 @@
  *       would have to wait, or if a write is refused, the piece is undone together with its locks,
  *       counts and warnings. Its first row is then processed alone. So a statement waits only while
  *       it holds the locks of earlier rows, as in InnoDB, and sorted batches cannot deadlock. A
- *       statement with effects that cannot be undone processes every row alone. A piece that has
- *       run stored programs is undone only by the failure of the statement's hold (HOLD-2).
+ *       statement with effects that cannot be undone, such as triggers, processes every row alone.
  *   (ON-DUPLICATE-2) REPLACE deletes every row that has one of the new row's unique keys.
  *   (ON-DUPLICATE-3) ON DUPLICATE KEY UPDATE changes the first conflicting row. If the changed row
  *       conflicts with another, the statement fails with ER_DUP_ENTRY (1062).
@@ -436,9 +435,6 @@ static enum status row_upsert(struct upsert_row *row, uint32_t at) {
     enum status status = row_decide(row);
     if (insertion->batch.written == written && insertion->search.use != CONFLICTS_UPDATED)
         insertion_give_back_counter(insertion);
-    if (status == STATUS_OK && insertion->batch.written > written && dml_is_holding(execution))
-        status = dml_fire_write(execution, insertion->plan->table, AST_AFTER,
-                                &(struct row_write){.kind = ROW_INSERT, .row = row->proposal.row});
     if (status == STATUS_OK) status = exec_yield(execution);
     exec_scope_leave(execution, &insertion->row_scope);
     return status;
@@ -501,16 +497,12 @@ static enum status piece_load(struct insertion *insertion, uint32_t at, uint32_t
 static enum status piece_try(struct insertion *insertion, uint32_t at, uint32_t count,
                              enum write_extent extent) {
     struct dml_batch *piece = &insertion->piece;
-    enum status status = STATUS_OK;
-    /* The statements of stored programs may begin lock attempts, which do not nest. */
-    const bool runs_programs = dml_is_holding(insertion->execution);
-    if (runs_programs) txn_end_attempt(txn_of(insertion));
+    enum status status = piece_load(insertion, at, count);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         struct upsert_row row = {.insertion = insertion, .piece = piece, .place = i};
         status = piece->bytes > PIECE_BYTES_MAX ? STATUS_BUSY : row_upsert(&row, at + i);
     }
-    if (runs_programs) txn_begin_attempt(txn_of(insertion));
-    if (status == STATUS_OK && !runs_programs) status = insertion_raise_counter(insertion);
+    if (status == STATUS_OK) status = insertion_raise_counter(insertion);
     if (status != STATUS_OK) return status;
     status = conflict_batch_abandon(&insertion->search, &insertion->batch.writes[at], count,
                                     piece->arena);
@@ -528,14 +520,7 @@ static enum status piece_upsert(struct insertion *insertion, uint32_t at, uint32
     insertion_forget_draws(insertion);
     const struct checkpoint checkpoint = checkpoint_take(insertion);
     txn_begin_attempt(txn_of(insertion));
-    enum status status = piece_load(insertion, at, count);
-    if (status == STATUS_OK) {
-        status = piece_try(insertion, at, count, extent);
-        if (status != STATUS_OK && dml_is_holding(insertion->execution)) {
-            txn_undo_attempt(txn_of(insertion));
-            return status == STATUS_END ? STATUS_DUPLICATE : status;
-        }
-    }
+    enum status status = piece_try(insertion, at, count, extent);
     piece->count = 0;
     piece->bytes = 0;
     dml_batch_free_rows(piece);
@@ -565,8 +550,7 @@ static bool has_side_effects(const struct expr *expr) {
 static bool is_repeatable(const struct insertion *insertion) {
     const struct plan *plan = insertion->execution->context->plan;
     const struct bound_insert *insert = insertion->plan;
-    if (plan->bound->has_routine && !dml_is_holding(insertion->execution)) return false;
-    if (insertion->execution->context->insert_id != 0) return false;
+    if (plan->bound->has_routine || insertion->execution->context->insert_id != 0) return false;
     if (insertion->group.index >= 0) return false; /* GROUP-COUNTER-2 */
     if (insert->on_duplicate_count == 0) return true;
     if (plan->bound->rand_state_count > 0) return false;
@@ -642,33 +626,11 @@ static enum status upsert_by_reading(struct insertion *insertion, enum write_ext
     return status;
 }
 
-static struct program_marks program_marks_of(const struct insertion *insertion) {
-    const struct dml_hold *hold = insertion->execution->context->hold;
-    return (struct program_marks){hold == NULL ? 0 : hold->statement_count,
-                                  insertion->execution->eval->diagnostics->warning_count};
-}
-
-/* All BEFORE INSERT triggers of a batch run before its other triggers. That order could show if
- * both have used tables, or if both stages have raised warnings. */
-static enum status check_program_order(struct insertion *insertion, struct program_marks computed) {
-    const struct program_marks begun = insertion->marks, now = program_marks_of(insertion);
-    insertion->marks = now;
-    if (insertion->batch.count < 2 || !dml_is_holding(insertion->execution)) return STATUS_OK;
-    const bool shows =
-        (begun.statements < computed.statements && computed.statements < now.statements) ||
-        (begun.warnings < computed.warnings && computed.warnings < now.warnings);
-    return shows ? dml_hold_fail(insertion->execution->context->hold) : STATUS_OK;
-}
-
 enum status insertion_upsert(struct insertion *insertion, enum write_extent extent) {
     struct dml_batch *batch = &insertion->batch;
     if (exec_has_deferred_error(insertion->execution)) return STATUS_INVALID;
-    const struct program_marks computed = program_marks_of(insertion);
     enum status status = insertion_upsert_blindly(insertion, extent);
     if (status == STATUS_UNSUPPORTED) status = upsert_by_reading(insertion, extent);
-    if (status == STATUS_OK) status = check_program_order(insertion, computed);
-    if (status != STATUS_OK && dml_is_holding(insertion->execution))
-        insertion->execution->context->hold->state = HOLD_FAILED; /* HOLD-2 */
     batch->first_row += batch->count;
     batch->count = 0;
     batch->bytes = 0;

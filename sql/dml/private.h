@@ -290,7 +290,7 @@ MUST_USE enum status dml_duplicate_error(struct execution *execution, const stru
 /* ---- writes that are held back while stored programs run (dml/hold.c) ---- */
 
 /* Makes the batch that of the statement's hold, if it has one and the table allows it. */
-void dml_hold_attach(struct dml_batch *batch, enum status (*send)(struct dml_batch *batch));
+void dml_hold_attach(struct dml_batch *batch);
 /* Begins to hold writes, if a batch is attached. A statement of one row would gain nothing. */
 void dml_hold_begin(struct execution *execution);
 static inline bool dml_is_holding(const struct execution *execution) {
@@ -298,13 +298,12 @@ static inline bool dml_is_holding(const struct execution *execution) {
 }
 /* Copies the only row of a program's INSERT into the hold. */
 MUST_USE enum status dml_hold_add(struct dml_hold *hold, const struct dml_batch *batch);
+/* Sends the rows of INSERTs as a part of the owning statement, which gets any error. */
+MUST_USE enum status dml_hold_send_rows(struct dml_hold *hold);
 /* Makes the owner repeat its work row by row. Returns a status to pass up, and reports no error. */
 MUST_USE enum status dml_hold_fail(struct dml_hold *hold);
 /* Ends a statement that has run with `status`, and sends the rows that its programs have left. */
 MUST_USE enum status dml_hold_end(struct execution *execution, enum status status);
-/* Inserts held rows, as many as the plan says. Sets *last_id_out to the last generated value. */
-MUST_USE enum status dml_insert_held(struct execution *execution, const struct row_write *writes,
-                                     uint64_t *last_id_out);
 
 /* ---- tables that are being rebuilt online (dml/mirror.c) ---- */
 

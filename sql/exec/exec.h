@@ -150,7 +150,6 @@ struct exec_result {
     uint64_t last_insert_id; /* the insert id that the OK packet reports */
     uint64_t generated_id;   /* the first generated id, for LAST_INSERT_ID(); 0 if none */
     uint8_t has_rows;        /* a result set was started, which the session must end */
-    bool is_id_held;         /* the row waits in a hold for its generated id (HOLD-4) */
     bool has_used_insert_id; /* a row has taken the value of SET insert_id */
     uint64_t rows_sent;
     struct slice info; /* the OK packet's text, such as "Records: 3 Duplicates: 0 Warnings: 0" */

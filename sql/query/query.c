@@ -180,10 +180,8 @@ static void insert_id_keep(const struct attempt *attempt, const struct eval_cont
     struct frame *frame = attempt->session->frame;
     uint64_t generated_id = attempt->result.generated_id;
     bool is_insert = bound->kind == BOUND_INSERT;
-    if (generated_id != 0 || attempt->result.is_id_held) {
-        if (bound->insert->hides_auto_increment) return;
-        frame->recall->last_insert_id = generated_id;
-        frame->recall->is_id_held = attempt->result.is_id_held;
+    if (generated_id != 0) {
+        if (!bound->insert->hides_auto_increment) frame->recall->last_insert_id = generated_id;
     } else if (eval->has_last_insert_id_set) {
         frame->recall->last_insert_id = eval->last_insert_id_set;
         bool is_update = bound->kind == BOUND_MODIFY && !bound->modify->is_delete;
@@ -267,7 +265,7 @@ static enum status attempt_exec(struct attempt *attempt) {
     } else if (attempt->query->purge != NULL) {
         status = purge_execute(session, &context, attempt->query->purge);
     } else if (attempt->hold != NULL && attempt->hold->is_due) {
-        status = dml_hold_send_rows(attempt->hold, &context);
+        status = dml_hold_finish(attempt->hold, &context);
     } else {
         status = dml_statement(&context, &attempt->result);
     }
@@ -369,17 +367,6 @@ static bool must_restart(const struct attempt *attempt, enum status status) {
            status != STATUS_OK && is_failure_of_row(cause_of(session, status));
 }
 
-/* Runs a statement whose triggers or stored functions may let it hold its writes back. */
-static enum status attempt_exec_holding(struct attempt *attempt, struct retry_state *retry) {
-    struct session *session = attempt->session;
-    struct dml_hold *outer = session->hold;
-    session->hold = attempt->hold = arena_new(session->frame->arena, struct dml_hold);
-    const enum status status = attempt_exec(attempt);
-    retry->is_restart = must_restart(attempt, status);
-    session->hold = outer;
-    return status;
-}
-
 /* A repetition that fails at an early row would leave a gap for the values of the later ones. */
 static void give_back_ids(struct session *session, struct id_memo *memo) {
     for (struct id_range *range = memo->ranges + memo->count; range-- > memo->ranges;)
@@ -397,17 +384,17 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
     attempt->may_restart = !retry->id_memo->is_replayed;
     transaction_order_locks(session, retry->id_memo);
     const struct bound_statement *bound = attempt->entry->bound;
-    const bool may_hold = attempt->may_restart && bound->kind != BOUND_QUERY &&
-                          (bound->has_triggers || bound->has_table_routine) &&
-                          session->frame->fill == NULL && attempt->hold == NULL;
-    const enum status status =
-        may_hold ? attempt_exec_holding(attempt, retry) : attempt_exec(attempt);
-    if (!may_hold) retry->is_restart = attempt->may_restart && must_restart(attempt, status);
+    struct dml_hold *outer = session->hold;
+    if (attempt->may_restart && bound->kind != BOUND_QUERY && session->frame->fill == NULL &&
+        attempt->hold == NULL && (bound->has_triggers || bound->has_table_routine))
+        session->hold = attempt->hold = arena_new(session->frame->arena, struct dml_hold);
+    const enum status status = attempt_exec(attempt);
+    retry->is_restart = attempt->may_restart && must_restart(attempt, status);
+    session->hold = outer;
     if (!retry->is_restart) return status;
     struct txn *txn = session->transaction->txn;
     if (txn_is_optimistic(txn) || txn_has_conflict(txn)) txn_take_back_statement(txn);
     if (attempt->hold != NULL) give_back_ids(session, retry->id_memo);
-    if (session->frame->rewind_table != NULL) session->frame->rewind_table(session->frame->table);
     retry->id_memo->is_replayed = true;
     return STATUS_LOCK_TIMEOUT;
 }
@@ -426,19 +413,16 @@ static enum status attempt_exec_budgeted(struct attempt *attempt) {
     }
 }
 
-/* Decides whether the row of a program's statement joins the session's hold. Otherwise it sends the
- * held writes if the statement could see that they are missing (HOLD-1). */
+/* Decides whether the row of a program's statement joins the session's hold. Otherwise it stops
+ * the hold if the statement could see that writes are missing (HOLD-1). */
 static enum status attempt_meet_hold(struct attempt *attempt) {
     struct session *session = attempt->session;
     const struct bound_statement *bound = attempt->entry->bound;
     const struct settings *settings = session->settings;
     struct dml_hold *hold = session->hold;
     if (hold == NULL || hold->state == HOLD_OFF) return STATUS_OK;
-    if (hold->state == HOLD_ON)
-        hold->statement_count += bound->access_count + bound->temporary_count > 0;
-    const struct table *joins = hold->state == HOLD_ON && hold->depth == 0 && dml_hold_suits(bound)
-                                    ? bound->insert->table->base
-                                    : NULL;
+    const struct table *joins =
+        hold->depth == 0 && dml_hold_suits(bound) ? bound->insert->table->base : NULL;
     /* The rows are sent with default settings, which the binlog records for expressions (S4b). */
     if (joins != NULL &&
         (session->frame->recall->insert_id_next != 0 || settings->auto_increment_increment != 1 ||
@@ -452,7 +436,7 @@ static enum status attempt_meet_hold(struct attempt *attempt) {
     if (is_of_procedure ? joins == NULL || bound->insert->subquery_count > 0
                         : dml_hold_is_seen_by(hold, bound, joins))
         return session_stop_holding(session);
-    if (joins == NULL) return STATUS_OK;
+    if (joins == NULL || hold->state != HOLD_ON) return STATUS_OK;
     attempt->hold = hold;
     const enum status status = is_of_procedure ? STATUS_OK : dml_hold_make_room(hold);
     return status == STATUS_OK ? status : diagnostics_status(session->frame->diagnostics, status);
@@ -464,11 +448,10 @@ static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_
     if (attempt->entry->plan->estimate.has_budget &&
         !txn_reads_lock(attempt->session->transaction->txn))
         return attempt_exec_budgeted(attempt);
-    bool is_ordered =
-        attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
-        attempt->query->replay == NULL && attempt->query->purge == NULL &&
-        attempt->query->stored == NULL && attempt->query->undo == NULL &&
-        (!runs_once(attempt->session->frame) || attempt->session->frame->rewind_table != NULL);
+    bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
+                      attempt->query->replay == NULL && attempt->query->purge == NULL &&
+                      attempt->query->stored == NULL && attempt->query->undo == NULL &&
+                      !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 

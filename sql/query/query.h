@@ -108,9 +108,6 @@ MUST_USE enum status query_record_query(struct session *session, const struct qu
                                         struct recorder *recorder);
 /* Fills a context for evaluating expressions with the session's settings and callbacks. */
 void query_context(struct session *session, struct arena *arena, struct eval_context *context);
-/* Leaves out context->facts, which cost most and which only functions such as USER() read. */
-void query_context_without_facts(struct session *session, struct arena *arena,
-                                 struct eval_context *context);
 /* Returns whether the expression must be evaluated as a query, because it contains a subquery or
  * calls a stored function. */
 bool query_is_needed(const struct ast_expr *expr);

@@ -76,8 +76,7 @@ static enum status call_waiting(void *session, const struct waiting_call *call, 
     return status == STATUS_OK ? named_lock_call(session, call, out) : status;
 }
 
-void query_context_without_facts(struct session *session, struct arena *arena,
-                                 struct eval_context *context) {
+void query_context(struct session *session, struct arena *arena, struct eval_context *context) {
     const struct settings *settings = session->settings;
     *context = (struct eval_context){
         .arena = arena,
@@ -101,6 +100,7 @@ void query_context_without_facts(struct session *session, struct arena *arena,
         .diagnostics = session->frame->diagnostics,
         .group_concat_bytes_max = settings->group_concat_bytes_max,
         .packet_bytes_max = settings->packet_bytes_max,
+        .facts = facts_of(session, arena),
         .session = session,
         .waiter = session->waiter,
         .get_variable = user_variable_get,
@@ -110,11 +110,6 @@ void query_context_without_facts(struct session *session, struct arena *arena,
         .find_zone = find_zone,
         .spatial_engine = session->server->options.spatial_engine,
     };
-}
-
-void query_context(struct session *session, struct arena *arena, struct eval_context *context) {
-    query_context_without_facts(session, arena, context);
-    context->facts = facts_of(session, arena);
 }
 
 uint64_t *query_rand_states(struct arena *arena, uint32_t count) {
@@ -176,7 +171,6 @@ struct expr_form {
     struct expr_form *next;
     struct expr *expr;
     uint32_t rand_state_count;
-    bool needs_no_facts;
     uint64_t sql_mode, settings;
     uint32_t *kinds; /* The result of kind_of for each parameter. */
 };
@@ -207,14 +201,6 @@ static const struct expr_form *form_find(const struct session *session,
     return NULL;
 }
 
-static bool may_read_facts(const struct expr *expr) {
-    const uint32_t reads = FUNCTION_READS_SESSION | FUNCTION_WAITS;
-    bool may_read = expr->kind == EXPR_CALL && (expr->function->flags & reads) != 0;
-    for (uint32_t i = 0; i < expr->arg_count && !may_read; i++)
-        may_read = may_read_facts(expr->args[i]);
-    return may_read;
-}
-
 /* Binds the expression once more, in the memory that all sessions share. */
 static void form_keep(struct session *session, struct bind_input input, const struct ast_expr *ast,
                       struct expr_memo *memo) {
@@ -223,7 +209,6 @@ static void form_keep(struct session *session, struct bind_input input, const st
     input.waiter = NULL;
     memo->count++;
     if (bind_expression(&input, ast, &form->expr, &form->rand_state_count) != STATUS_OK) return;
-    form->needs_no_facts = !may_read_facts(form->expr);
     form->sql_mode = session->settings->sql_mode;
     form->settings = settings_of(session);
     form->kinds = arena_array(memo->arena, uint32_t, input.parameter_count + 1);
@@ -259,8 +244,7 @@ static enum status eval_form(struct session *session, const struct expr_form *fo
                              enum strictness strictness, struct value *value_out) {
     struct arena *arena = session->frame->arena;
     struct eval_context context;
-    query_context_without_facts(session, arena, &context);
-    if (!form->needs_no_facts) context.facts = facts_of(session, arena);
+    query_context(session, arena, &context);
     if (strictness == ALWAYS_WARN) context.mode &= ~(uint32_t)EVAL_STRICT;
     context.rand_states = query_rand_states(arena, form->rand_state_count);
     context.parameters = session->frame->parameters;

@@ -253,20 +253,17 @@ static enum status parse(struct session *session, struct compiled_routine *routi
     return STATUS_OK;
 }
 
-static bool mentions(struct slice text, struct slice word) {
-    for (size_t i = 0; i + word.size <= text.size; i++)
-        if ((text.data[i] | 0x20) == word.data[0] &&
-            slice_equal_nocase(slice_part(text, i, word.size), word))
-            return true;
-    return false;
+/* Every byte is a character of latin1, so the text may be in any character set. */
+static bool is_like(struct slice text, const char *pattern) {
+    return collation_like(COLLATION_LATIN1_SWEDISH_CI, text, slice_of_text(pattern), '\\');
 }
 
 static enum status compile(struct session *session, struct compiled_routine *routine) {
     struct reader reader = reader_of(routine->bytes);
     bool is_whole = routine_decode(&reader, &routine->arena, &routine->stored);
     CHECK(is_whole); /* The caller has already decoded the same bytes. */
-    routine->reads_insert_id = mentions(routine->stored.body, SLICE_LITERAL("last_insert_id")) ||
-                               mentions(routine->stored.body, SLICE_LITERAL("identity"));
+    routine->reads_insert_id = is_like(routine->stored.body, "%last_insert_id%") ||
+                               is_like(routine->stored.body, "%identity%");
     enum status status = parse(session, routine);
     if (status == STATUS_OK) status = compile_variables(session, routine);
     if (status == STATUS_OK) compile_queries(session, routine);

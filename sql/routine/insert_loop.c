@@ -107,16 +107,15 @@ static enum status finish(struct routine_run *run) {
     const uint32_t row_count = loop->hold.row_count;
     diagnostics_open(&diagnostics, run->frame->arena, 1);
     if (session->transaction->txn == NULL) { /* The step has rolled the held rows back too. */
-        run->frame->recall->last_insert_id = loop->recall.last_insert_id;
-        run->frame->recall->is_id_held = false;
         session->hold = NULL;
         return STATUS_OK;
     }
     enum status status = loop->hold.state == HOLD_FAILED ? STATUS_END : STATUS_OK;
     if (status == STATUS_OK && row_count > 0) status = send_rows(run, &diagnostics);
-    if (status == STATUS_OK) status = session_stop_holding(session);
     session->hold = NULL;
     if (status == STATUS_OK && row_count > 0) {
+        if (loop->hold.last_insert_id != 0)
+            run->frame->recall->last_insert_id = loop->hold.last_insert_id;
         loop->pause_next = 0;
         return STATUS_OK;
     }

@@ -33,7 +33,7 @@ static enum status convert(struct session *session, const struct column_definiti
                            const struct routine_settings *caller, struct value *value_io) {
     struct eval_context context;
     if (column->type.kind == COLUMN_NULL) return STATUS_OK;
-    query_context_without_facts(session, session->frame->arena, &context);
+    query_context(session, session->frame->arena, &context);
     if (caller != NULL) {
         context.mode = caller->eval_mode;
         context.temporal_flags = caller->temporal_flags;

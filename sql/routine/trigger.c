@@ -71,7 +71,7 @@ static enum status store_row(const struct firing *firing, struct routine_run *ru
             continue;
         }
         struct eval_context context;
-        query_context_without_facts(firing->session, firing->session->frame->arena, &context);
+        query_context(firing->session, firing->session->frame->arena, &context);
         status = dml_assign(&context, column, &run->variables[i].value, &stored);
         if (status == STATUS_OK) row->new[place] = value_copy(&stored, row->arena);
     }

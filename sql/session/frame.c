@@ -15,7 +15,6 @@ struct frame *frame_push(struct session *session) {
     frame->below = below;
     frame->above = above;
     frame->table = NULL;
-    frame->rewind_table = NULL;
     frame->made = NULL;
     frame->filled = NULL;
     frame->copy = NULL;

@@ -64,7 +64,6 @@ struct recall {
     uint64_t last_insert_id, found_rows;
     uint64_t insert_id_next; /* The value of SET insert_id, or 0 if none is pending. */
     int64_t row_count;
-    bool is_id_held;        /* last_insert_id belongs to a row that has no value yet (HOLD-4). */
     uint64_t rand_seeds[2]; /* The state of RAND() in a statement of MySQL's binlog, or zeros. */
 };
 
@@ -108,8 +107,6 @@ struct frame {
     /* A virtual table that exists for this statement only, such as the rows that SHOW .. WHERE
      * filters or the file that LOAD DATA reads. */
     const struct virtual_table *table;
-    /* Makes that file begin again, so that the statement can restart. NULL if it cannot. */
-    void (*rewind_table)(const struct virtual_table *table);
     const struct ast_name *made; /* The name of the view whose new definition is being checked. */
     /* The new definition of the view `made` reads that same view, which is an error. */
     uint8_t is_made_read;

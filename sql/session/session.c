@@ -6,7 +6,6 @@
 #include "row/text/collation.h"
 #include "row/text/name_case.h"
 #include "sql/common/quote.h"
-#include "sql/common/stack.h"
 #include "sql/dml/hold.h"
 
 struct slice session_fold_name(const struct session *session, struct slice name,
@@ -50,17 +49,8 @@ void session_flush_counts(struct session *session) {
 }
 
 enum status session_stop_holding(struct session *session) {
-    struct dml_hold *hold = session->hold;
-    if (hold == NULL || hold->state == HOLD_OFF) return STATUS_OK;
-    enum status status = stack_check(session->waiter, session->frame->diagnostics);
-    if (status != STATUS_OK) return status;
-    status = dml_hold_stop(hold);
-    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
-    for (struct frame *frame = session->frame; frame != NULL; frame = frame->below) {
-        if (frame->recall->is_id_held) frame->recall->last_insert_id = hold->last_insert_id;
-        frame->recall->is_id_held = false;
-    }
-    return STATUS_OK;
+    const enum status status = session->hold == NULL ? STATUS_OK : dml_hold_stop(session->hold);
+    return status == STATUS_OK ? status : diagnostics_status(session->frame->diagnostics, status);
 }
 
 enum status session_note_side_effect(struct session *session) {

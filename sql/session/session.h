@@ -225,7 +225,7 @@ static inline void session_doubt(struct session *session) {
  * the server must not transparently run the statement again on a lock conflict, because that would
  * repeat the effect (X16). If this fails, the effect must not take place. */
 MUST_USE enum status session_note_side_effect(struct session *session);
-/* Sends the held writes, and holds no further ones (HOLD-1). Errors go to the diagnostics. */
+/* Ends the hold (HOLD-1). If it has held writes, this fails, and the owner repeats its work. */
 MUST_USE enum status session_stop_holding(struct session *session);
 /* Returns whether the running statement has met another transaction's lock, and must be rolled back
  * and run again. A stored program's condition handler must not catch that failure. */

@@ -15,19 +15,14 @@
  *   (LOAD-3) The file can be read only once, so the statement is never retried. It is one INSERT
  *       however long the file is, because the reserved AUTO_INCREMENT values, SET insert_id and the
  *       state of RAND(n) last for one statement. That INSERT needs bounded memory (DML-INSERT-6).
- *   (LOAD-4) Rows for a table with triggers are written in batches only while the statement can
- *       restart (HOLD-2). So the pieces of the file are stored meanwhile, as a cursor's rows are.
  */
 #include "cluster/table.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/routine.h"
 #include "sql/common/error_reason.h"
-#include "sql/dml/hold.h"
 #include "sql/expr/coerce.h"
 #include "sql/parse/ast_make.h"
-#include "sql/query/cursor.h"
 #include "sql/query/transaction.h"
 #include "sql/session/user_variable.h"
 #include "sql/statement/load_reader.h"
@@ -56,11 +51,6 @@ struct load {
     uint16_t variable_collation;
     bool is_requested;
     uint64_t row_count;
-    /* The reader's source, which stores the file's pieces and repeats them (LOAD-4). */
-    struct result_sink source;
-    struct result_cursor pieces;
-    bool is_storing, has_unstored, skips_lines;
-    struct slice unstored; /* The piece after the stored ones, if has_unstored is set. */
 };
 
 static struct load *load_of(const struct virtual_table *table) {
@@ -212,70 +202,10 @@ static enum status find_targets(struct load *load) {
 
 /* ---- rows ---- */
 
-static enum status store_piece(struct load *load, struct slice piece) {
-    struct session *session = load->session;
-    struct result_sink *sink = &load->pieces.recorder.sink;
-    const struct value value = value_of_binary(piece);
-    if (session->hold == NULL || session->hold->state == HOLD_OFF) {
-        load->is_storing = false;
-        result_cursor_close(&load->pieces);
-        return session_note_side_effect(session);
-    }
-    if (sink->row(sink, &value, 1) == STATUS_OK) return STATUS_OK;
-    /* There is no room, so the statement restarts now and needs no further pieces. */
-    load->pieces.row_count--;
-    load->unstored = piece;
-    load->has_unstored = true;
-    session->hold->state = HOLD_FAILED;
-    return STATUS_LOCK_TIMEOUT;
-}
-
-static enum status read_piece(struct result_sink *source, struct slice *piece_out) {
-    struct load *load = CONTAINER_OF(source, struct load, source);
-    struct result_sink *client = load->session->frame->sink;
-    if (!load->is_storing && result_cursor_is_open(&load->pieces) &&
-        result_cursor_has_row(&load->pieces)) {
-        const struct value *row;
-        const enum status status = result_cursor_fetch(&load->pieces, &row);
-        if (status == STATUS_OK) *piece_out = value_slice(row);
-        return status;
-    }
-    if (load->has_unstored) {
-        *piece_out = load->unstored;
-        load->has_unstored = false;
-        return STATUS_OK;
-    }
-    const enum status status = client->infile_read(client, piece_out);
-    return status == STATUS_OK && load->is_storing ? store_piece(load, *piece_out) : status;
-}
-
-static void reader_open(struct load *load) {
-    struct session *session = load->session;
-    bool has_no_escape = (session->settings->sql_mode & SQL_MODE_NO_BACKSLASH_ESCAPES) != 0;
-    load_reader_open(&load->reader, &load->source, session_source(session), &load->ast->format,
-                     has_no_escape ? SLICE_EMPTY : SLICE_LITERAL("\\"));
-    load->reader.charset = load->charset;
-    load->reader.waiter = session->waiter;
-    load->reader.field_bytes_max =
-        MAX(session->settings->packet_bytes_max, FIELD_BYTES_ALWAYS_ALLOWED);
-    load->skips_lines = true;
-    load->row_count = 0;
-}
-
-static void load_rewind(const struct virtual_table *table) {
-    struct load *load = load_of(table);
-    load->is_storing = false;
-    load_reader_close(&load->reader);
-    reader_open(load);
-}
-
 static enum status request_file(struct load *load) {
     struct session *session = load->session;
-    struct result_sink *client = session->frame->sink;
-    enum status status =
-        load->is_requested ? STATUS_OK : client->infile_open(client, load->ast->path);
     load->is_requested = true;
-    load->skips_lines = false;
+    enum status status = session->frame->sink->infile_open(session->frame->sink, load->ast->path);
     if (status == STATUS_UNSUPPORTED) {
         load->is_requested = false;
         return diagnostics_error(session->frame->diagnostics, ER_CLIENT_LOCAL_FILES_DISABLED);
@@ -339,7 +269,7 @@ static enum status load_next(const struct virtual_table *table, void *session,
     struct load *load = load_of(table);
     (void)session;
     /* The file is requested only when the first row is needed (LOAD-2). */
-    enum status status = load->skips_lines ? request_file(load) : STATUS_OK;
+    enum status status = load->is_requested ? STATUS_OK : request_file(load);
     if (load->row_arena.used_bytes > 0) arena_reset(&load->row_arena);
     if (status == STATUS_OK) status = load_reader_line(&load->reader);
     if (status != STATUS_OK) return status;
@@ -449,13 +379,7 @@ static enum status run_insert(struct load *load) {
                                 .is_own = 1,
                                 .is_translated = 1};
     frame_push(session)->table = &load->base;
-    if (table_has_triggers(session, load->definition->database, load->definition->name)) {
-        result_cursor_open(&load->pieces, session);
-        load->is_storing = true;
-        session->frame->rewind_table = load_rewind;
-    }
     const enum status status = query_run(session, &query);
-    load->is_storing = false;
     frame_pop(session);
     finish_reading(load);
     return status;
@@ -472,8 +396,8 @@ static enum status run(struct load *load) {
 }
 
 enum status load_run(struct session *session, const struct ast_statement *statement) {
-    struct load load = {
-        .session = session, .ast = statement->load, .source.infile_read = read_piece};
+    struct load load = {.session = session, .ast = statement->load};
+    bool has_no_escape = (session->settings->sql_mode & SQL_MODE_NO_BACKSLASH_ESCAPES) != 0;
     enum status status = refuse(session, load.ast);
     if (status == STATUS_OK) status = find_named(&load);
     if (status == STATUS_OK) status = find_charset(&load);
@@ -481,11 +405,15 @@ enum status load_run(struct session *session, const struct ast_statement *statem
     if (status != STATUS_OK) return status;
     load.base.definition = definition_of(&load);
     load.base.next = load_next;
-    reader_open(&load);
+    load_reader_open(&load.reader, session->frame->sink, session_source(session), &load.ast->format,
+                     has_no_escape ? SLICE_EMPTY : SLICE_LITERAL("\\"));
+    load.reader.charset = load.charset;
+    load.reader.waiter = session->waiter;
+    load.reader.field_bytes_max =
+        MAX(session->settings->packet_bytes_max, FIELD_BYTES_ALWAYS_ALLOWED);
     arena_open(&load.row_arena, session_source(session), frame_budget_bytes(session));
     status = run(&load);
     arena_close(&load.row_arena);
-    result_cursor_close(&load.pieces);
     load_reader_close(&load.reader);
     return status;
 }

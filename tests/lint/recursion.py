@@ -46,8 +46,6 @@ OTHERS = {
     "it has the type of a backfill's function, but only a clone passes it on": "sql/statement/clone/fill.c:row_take",
     "the lookups of a chunk pass on no function that fills a chunk": "sql/dml/undo.c:chunk_add",
     "the DDL that a clone builds is no clone": "sql/statement/statement.c:statement_run_own_ddl",
-    "the wrapper passes the call to the client's connection": "sql/statement/load.c:read_piece",
-    "the pointer has the name of one that sends a batch, but only visits the rows of a ring": "sql/dml/ring.c:read_run",
     "EXECUTE cannot itself be prepared": "sql/statement/prepared.c:execute_run",
     "only a Redis client sends EXEC, and EXEC cannot itself be queued": "sql/redis/multi.c:redis_exec",
     "only a Redis client sends CONFIG SET, and the statement that it runs is no Redis command": "sql/redis/server_commands.c:config_set",

@@ -54,17 +54,13 @@ def requests_of(client, statement):
     (False, "INSERT t VALUES {values}", ROWS),
     (False, "INSERT t (k) VALUES " + ", ".join(["(1)"] * ROWS), ROWS),
     (False, "INSERT t SELECT * FROM source", ROWS),
-    (False, "LOAD DATA LOCAL INFILE '{path}' INTO TABLE t", ROWS),
     (True, "UPDATE t SET k = k + 1", ROWS),
-    (True, "DELETE FROM t", ROWS),
-    (True, "REPLACE t VALUES {values}", 2 * ROWS),
-    (True, "INSERT t VALUES {values} ON DUPLICATE KEY UPDATE k = 0", ROWS)], ids=lambda value: str(value)[:20])
-def test_an_audit_trigger_needs_few_requests(client, tmp_path, is_filled, statement, logged):
-    (tmp_path / "rows").write_text("".join(f"{i}\t{i}\n" for i in range(1, ROWS + 1)))
+    (True, "DELETE FROM t", ROWS)], ids=lambda value: str(value)[:20])
+def test_an_audit_trigger_needs_few_requests(client, is_filled, statement, logged):
     if is_filled:
         run(client, "INSERT t SELECT * FROM source")
     audit(client)
-    assert requests_of(client, statement.format(values=VALUES, path=tmp_path / "rows")) <= REQUESTS_MAX
+    assert requests_of(client, statement.format(values=VALUES)) <= REQUESTS_MAX
     assert run(client, "SELECT COUNT(*), MAX(id), COUNT(DISTINCT k) FROM log")[0] == (logged, logged, ROWS)
 
 
@@ -76,13 +72,12 @@ def test_a_loop_of_inserts_needs_few_requests(client):
     assert run(client, "SELECT COUNT(*), SUM(id = k + 1), LAST_INSERT_ID() FROM t")[0] == (ROWS, ROWS, ROWS)
 
 
-def test_a_load_that_restarts_reads_its_file_again_from_a_spill_file(client, tmp_path):
+def test_a_late_side_effect_of_a_trigger_takes_place_once(client):
     count = 3000
-    (tmp_path / "rows").write_text("".join(f"{i}\t{i:0400}\n" for i in range(1, count + 1)))
     audit(client)
     run(client, "CREATE TRIGGER late BEFORE INSERT ON t FOR EACH ROW IF NEW.id = 2500 THEN SET @n = @n + 1; END IF")
-    run(client, "SET @n = 0, tmp_table_size = 65536")
-    run(client, f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t")
+    run(client, "SET @n = 0")
+    run(client, "INSERT t (id) VALUES " + ", ".join(f"({i})" for i in range(1, count + 1)))
     assert run(client, "SELECT COUNT(*), SUM(id = k), @n FROM log")[0] == (count, count, 1)
 
 
@@ -134,6 +129,27 @@ def test_a_restart_leaves_no_gap_in_a_temporary_table(client):
     assert error_of(client, "INSERT t (id) VALUES (1), (1), (2), (3)") == 1062
     run(client, "INSERT own (k) VALUES (0)")
     assert run(client, "SELECT id FROM own")[0] == (3,)
+
+
+@pytest.mark.parametrize("step", [
+    "INSERT IGNORE INTO log (id) VALUES (NEW.k * 100)",
+    "INSERT log (id) VALUES (NEW.k * 100)",
+    "UPDATE log SET id = NEW.k * 100"])
+def test_a_failed_statement_does_not_raise_a_counter_for_its_later_rows(client, step):
+    run(client, "ALTER TABLE t ADD UNIQUE (k)")
+    run(client, "INSERT log VALUES (1, 0)")
+    run(client, f"CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW {step}")
+    assert error_of(client, "INSERT INTO t (k) VALUES (1), (1), (2), (3)") == 1062
+    run(client, "INSERT log (k) VALUES (7)")
+    assert run(client, "SELECT id FROM log WHERE k = 7")[0] == (101,)
+
+
+def test_rows_with_explicit_ids_raise_the_counter_of_their_table(client):
+    run(client, "CREATE TRIGGER h AFTER INSERT ON t FOR EACH ROW BEGIN INSERT log VALUES (9000 - NEW.id, 3); "
+                "INSERT log VALUES (8000 - NEW.id, 4); END")
+    assert requests_of(client, f"INSERT t VALUES {VALUES}") <= REQUESTS_MAX
+    run(client, "INSERT log (k) VALUES (7)")
+    assert run(client, "SELECT id FROM log WHERE k = 7")[0] == (9000,)
 
 
 def test_a_bound_expression_follows_the_kinds_of_its_values_and_the_session(client):
