@@ -28,6 +28,11 @@ static uint64_t read_work_max(const struct run *run) {
     return step_count * run->shard->store->options.step_rows;
 }
 
+/* Returns whether the read has the work of one usual step, and needs no yield (LONG-READ-4). */
+static bool read_is_short(const struct run *run) {
+    return read_work_max(run) <= run->shard->store->options.step_rows && run->job_rows == 0;
+}
+
 static struct long_read *long_read_open(const struct position_scan *scan) {
     struct store_common *store = scan->run->shard->store;
     struct arena arena;
@@ -49,9 +54,7 @@ struct long_read *long_read_begin_step(struct position_scan *scan) {
     const uint64_t work_max = read_work_max(run);
     /* Most short reads never wait, so they get a state only after their first miss. */
     const bool has_missed = run->request != NULL && run->request->disk_wait_count > 0;
-    if (read == NULL && work_max <= run->shard->store->options.step_rows && run->job_rows == 0 &&
-        !has_missed)
-        return NULL;
+    if (read == NULL && read_is_short(run) && !has_missed) return NULL;
     /* The collected rows have the layout of the former definition, so the request starts again. */
     if (read != NULL && read->table_version != scan->table->version) {
         request_progress_close(&read->progress);
@@ -124,6 +127,7 @@ struct run_end long_read_yield(struct long_read *read, const struct position_sca
                                const struct read_answer *answer) {
     const struct run *run = scan->run;
     if (read == NULL || answer->is_full) return run_done();
+    if (!scan->has_missed && read_is_short(run) && !run->request->has_yielded) return run_done();
     /* A request that has lacked memory pins the rows that it loads (PARTICIPANT-LOAD-4). */
     const bool lacks_memory = (scan->has_missed && scan->status != STATUS_NOT_CACHED) ||
                               (run->request != NULL && run->request->since_us != 0);

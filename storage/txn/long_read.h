@@ -16,6 +16,7 @@
  *       exceed their share of its memory.
  *   (LONG-READ-4) A read that has yielded is long work, and continues in quanta. A read whose
  *       step a quantum has shortened yields too, so the load does not change where its reply ends.
+ *       A short read that has only waited for the disk replies instead, and so stays short work.
  */
 #ifndef STORAGE_TXN_LONG_READ_H
 #define STORAGE_TXN_LONG_READ_H
