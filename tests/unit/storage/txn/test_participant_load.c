@@ -281,6 +281,29 @@ Test(participant_load, a_short_snapshot_scan_resumes_after_a_miss_and_is_cached_
     }
 }
 
+/* LONG-READ-4. The reads share the step in which their blocks arrive, and use it up. */
+Test(participant_load, short_scans_that_have_waited_for_the_disk_do_not_become_long_work) {
+    enum { STEP_ROWS = 8, READ_COUNT = 2 };
+    const uint32_t last_ids[READ_COUNT] = {2, ID_END};
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    struct store_common *store = &world->nodes[0].store->common;
+    store->options.eviction_mode = EVICT_WHEN_SHORT;
+    store->budget.long_read_bytes = 4 * MIB;
+    store->step_rows = store->options.step_rows = STEP_ROWS;
+    store->options.long_read_pause_us = 60 * SECOND_US; /* A read that yields stays unanswered. */
+    const uint64_t snapshot = world_snapshot(world);
+    struct message *reads[READ_COUNT];
+    hold_reads(world, 0);
+    for (uint32_t i = 0; i < READ_COUNT; i++) {
+        reads[i] = with_range(world, world_read_message(world, 1, 0, snapshot), 2, last_ids[i]);
+        cr_assert_null(world_ask(world, reads[i]));
+    }
+    count_rounds(world, 0);
+    for (uint32_t i = 0; i < READ_COUNT; i++) cr_assert_not_null(world_answer(world, reads[i]));
+    world_close(world);
+}
+
 Test(participant_load, a_scan_that_stops_for_the_disk_locks_only_what_it_has_passed) {
     struct shard_world *world = world_with_rows(1, 1);
     evict_always(world, 0);
