@@ -11,7 +11,43 @@ foreach name : sim_tests
         suite: ['unit', 'sim'], timeout: 120)
 endforeach
 
-# CI runs all these seeds. A row has
+# Each of these seeds takes over 8 seconds, and together they cost more than all others. So
+# `./runtests --search` runs them instead of CI. Every world keeps at least one seed in CI.
+slow_seeds = {
+    'any': [8, 17, 18, 33, 52, 53, 57, 61, 65, 69, 79],
+    'applier': [1704],
+    'binlog': [1503, 1514],
+    'buckets': [2107, 2112],
+    'cached': [801, 804],
+    'cluster-stop': [422],
+    'columns': [3101, 3103],
+    'controllers': [604, 605, 606, 612],
+    'elastic': [2201, 2202, 2203, 2204, 2205],
+    'followed': [1601, 1602],
+    'gathering': [5304],
+    'guests': [5205],
+    'joins': [1054, 1056, 1057, 1060],
+    'keys': [1403],
+    'large-failovers': [4901, 4902, 4904, 4905, 4906, 4907, 4908],
+    'leases': [4703],
+    'lock-order': [3002],
+    'lookups': [1002, 1006],
+    'members': [703],
+    'migrations': [2404, 2408],
+    'monitor': [903],
+    'partitions': [209],
+    'planned': [514],
+    'quotas': [8],
+    'rebuild': [3201, 3205],
+    'replicated': [1202],
+    'restarts': [401, 402, 403],
+    'routing': [302],
+    'scaled': [655, 660, 661, 663],
+    'wide': [112, 117, 118],
+    'wrong-clocks': [4808],
+}
+
+# CI runs the other seeds of these ranges. A row has
 #   - a world, with its first and its last seed,
 #   - the number of seeds in one test, which should take at most 30 seconds,
 #   - how many of the first seeds `./runtests` runs too,
@@ -82,19 +118,25 @@ foreach row : [
     test_size = row[3]
     core_end = first + row[4]
     sanitized_count = row[5]
-    foreach tier : [{'first': first, 'end': core_end, 'suites': []}, {'first': core_end, 'end': end, 'suites': ['extended']}]
-        foreach from : range(tier['first'], tier['end'], test_size)
-            count = from + test_size < tier['end'] ? test_size : tier['end'] - from
-            test('seeds/@0@-@1@-@2@'.format(world, from, from + count - 1), sim_executable,
-                args: ['--from', from.to_string(), '--seeds', count.to_string(), '--world', world],
-                suite: ['simulator', 'seeds', tier['suites']], priority: 50, timeout: 600)
-        endforeach
+    slow = slow_seeds.get(world, [])
+    from = first
+    foreach seed : range(first, end)
+        next = seed + 1
+        if seed in slow or next in slow or next in [core_end, end, from + test_size]
+            suite = seed in slow ? ['search'] : []
+            suite += seed not in slow and seed >= core_end ? ['extended'] : []
+            test('seeds/@0@-@1@-@2@'.format(world, from, seed), sim_executable,
+                args: ['--from', from.to_string(), '--seeds', (next - from).to_string(), '--world', world],
+                suite: ['simulator', 'seeds', suite], priority: 50, timeout: 600)
+            from = next
+        endif
+        if sanitized_count > 0 and seed not in slow
+            test('sanitized-seeds/@0@-@1@'.format(world, seed), sim_executable,
+                args: ['--from', seed.to_string(), '--seeds', '1', '--world', world],
+                suite: ['simulator', 'sanitized'], priority: 50, timeout: 600)
+            sanitized_count = sanitized_count - 1
+        endif
     endforeach
-    if sanitized_count > 0
-        test('sanitized-seeds/' + world, sim_executable,
-            args: ['--from', first.to_string(), '--seeds', sanitized_count.to_string(), '--world', world],
-            suite: ['simulator', 'sanitized'], priority: 50, timeout: 600)
-    endif
 endforeach
 
 test('census', python, args: [files('level_cost.py'), sim_executable], suite: ['simulator', 'seeds'], timeout: 600)
