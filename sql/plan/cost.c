@@ -10,6 +10,9 @@
 #include "sql/expr/expr.h"
 #include "sql/plan/cardinality.h"
 
+#define FREQUENT_ONE_IN 20 /* A value is frequent if one row in this many has it. */
+#define CANDIDATES_MAX  (2 * FREQUENT_VALUES_MAX)
+
 double cost_cold_share(const struct table_statistics *statistics) {
     if (statistics == NULL || (double)statistics->cold_rows <= ASSUMED_TABLE_ROWS) return 0;
     return (double)statistics->cold_rows / (double)statistics->rows;
@@ -103,33 +106,65 @@ static struct slice sample_row_with(const struct table *table,
     UNREACHABLE();
 }
 
+/* Returns the fraction of the rows with the column's value in `row`, by the histogram of an ordered
+ * index that begins with the column. Returns 0 if there is none. */
+static double histogram_fraction(const struct table *table,
+                                 const struct table_statistics *statistics, uint32_t column,
+                                 struct slice row, struct arena *arena) {
+    const struct table_definition *definition = table->definition;
+    for (uint32_t i = 0; i < definition->index_count; i++) {
+        const struct index_definition *index = &definition->indexes[i];
+        if (index->kind != INDEX_ORDERED || index_has_key_list(index) ||
+            index->state != INDEX_PUBLIC || index->parts[0].column != column ||
+            index->parts[0].prefix_chars != 0)
+            continue;
+        const struct value value = row_value(table->layout, row, column, arena);
+        struct buffer key = buffer_of(arena);
+        if (key_of_values(table->index_keys[i], &value, 1, &key) != STATUS_OK) return 0;
+        const struct key_range range = key_range_prefix(buffer_slice(&key), arena);
+        double fraction;
+        if (statistics_selectivity(statistics, i, &range, &fraction)) return fraction;
+    }
+    return 0;
+}
+
 uint32_t frequent_values(const struct table *table, const struct table_statistics *statistics,
-                         uint32_t column, struct frequent_value *values_out, uint32_t count_max) {
+                         uint32_t column, struct arena *arena,
+                         struct frequent_value values_out[FREQUENT_VALUES_MAX]) {
     struct slice values[SAMPLE_ROWS_ALL];
+    uint32_t runs[SAMPLE_ROWS_ALL] = {0}; /* the rows with each value, at the index of the first */
     const uint32_t count = sample_values(table, statistics, column, values);
+    for (uint32_t i = 0, first = 0; i < count; i++) {
+        if (!slice_equal(values[i], values[first])) first = i;
+        runs[first] += values[i].size > 0;
+    }
     uint32_t found = 0;
-    /* A value with only two or three rows in a small sample may well be rare. */
-    for (uint32_t run = count; run >= MAX(count / 20, 4u); run--) {
-        for (uint32_t i = 0, next; i < count && found < count_max; i = next) {
-            for (next = i + 1; next < count && slice_equal(values[i], values[next]);) next++;
-            if (next - i != run || values[i].size == 0) continue;
-            values_out[found++] =
-                (struct frequent_value){sample_row_with(table, statistics, column, values[i]),
-                                        (double)statistics->rows * run / count};
-        }
+    for (uint32_t left = CANDIDATES_MAX; left > 0 && found < FREQUENT_VALUES_MAX; left--) {
+        uint32_t top = 0;
+        for (uint32_t i = 1; i < count; i++)
+            if (runs[i] > runs[top]) top = i;
+        if (runs[top] < 2) break;
+        const struct slice row = sample_row_with(table, statistics, column, values[top]);
+        /* So small a sample cannot tell whether a value with only a few rows in it is frequent. */
+        const bool is_certain = runs[top] >= MAX(count / FREQUENT_ONE_IN, 4u);
+        double fraction = (double)runs[top] / count;
+        if (!is_certain) fraction = histogram_fraction(table, statistics, column, row, arena);
+        if (is_certain || fraction * FREQUENT_ONE_IN >= 1)
+            values_out[found++] = (struct frequent_value){row, (double)statistics->rows * fraction};
+        runs[top] = 0;
     }
     return found;
 }
 
-double cost_frequent_rows(const struct access_path *path,
-                          const struct table_statistics *statistics) {
+double cost_frequent_rows(const struct access_path *path, const struct table_statistics *statistics,
+                          struct arena *arena) {
     if (statistics == NULL || (double)statistics->rows <= ASSUMED_TABLE_ROWS ||
         path->kind != ACCESS_RANGE || path->part_count != 1 || !access_is_batched(path))
         return 0;
     const uint32_t column = path->table->definition->indexes[path->index].parts[0].column;
-    struct frequent_value value;
-    const bool is_found = frequent_values(path->table, statistics, column, &value, 1) > 0;
-    return is_found && value.rows > COST_MARGIN * path->rows ? value.rows : 0;
+    struct frequent_value values[FREQUENT_VALUES_MAX];
+    const bool is_found = frequent_values(path->table, statistics, column, arena, values) > 0;
+    return is_found && values[0].rows > COST_MARGIN * path->rows ? values[0].rows : 0;
 }
 
 double cost_of_skew(double rows, double frequent_rows) {

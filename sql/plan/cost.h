@@ -82,13 +82,15 @@ struct frequent_value {
     struct slice row;
     double rows; /* the estimated rows of the table that have the value */
 };
-/* Finds up to `count_max` values that at least a twentieth of the sampled rows have, the most
- * frequent first, and returns their number. NULL does not count. */
+/* Finds the most frequent values that at least a twentieth of the rows have, and returns their
+ * number. NULL does not count. `arena` is scratch memory. */
+#define FREQUENT_VALUES_MAX 3
 uint32_t frequent_values(const struct table *table, const struct table_statistics *statistics,
-                         uint32_t column, struct frequent_value *values_out, uint32_t count_max);
+                         uint32_t column, struct arena *arena,
+                         struct frequent_value values_out[FREQUENT_VALUES_MAX]);
 /* Returns the rows of the most frequent key of a lookup by one column, or 0 if none stands out. */
-double cost_frequent_rows(const struct access_path *path,
-                          const struct table_statistics *statistics);
+double cost_frequent_rows(const struct access_path *path, const struct table_statistics *statistics,
+                          struct arena *arena);
 /* Returns the cost that such a key adds to lookups of `rows` rows on average (JOIN-ORDER-10). */
 double cost_of_skew(double rows, double frequent_rows);
 /* distinct_is_unknown returns true if no index counts the column's values and no value occurs twice

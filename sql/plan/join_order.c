@@ -378,7 +378,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     struct scan_goal want;
     struct access_path *path =
         join_access_path(planner, conditions_of(search, relation), table, have, &want);
-    cost_discount_skew(path, plan_statistics(planner, table->base));
+    const struct table_statistics *statistics = plan_statistics(planner, table->base);
+    cost_discount_skew(path, statistics);
     found.is_possible =
         path->kind != ACCESS_FULL && slots_intersect(planner, path_slots(planner, path), outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
@@ -398,7 +399,7 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     if (needs_one)
         found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS) * (1 + path->cold_row_cost);
     else if (found.is_possible && !plan_statement_may_lock(planner))
-        found.frequent_rows = cost_frequent_rows(path, plan_statistics(planner, table->base));
+        found.frequent_rows = cost_frequent_rows(path, statistics, planner->sets);
     plan_release(planner, &mark);
     return found;
 }

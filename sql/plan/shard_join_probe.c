@@ -46,7 +46,8 @@ bool plan_probe_find(struct planner *planner, const struct scan_goal *equalities
         return false;
     const uint32_t routing = table_routing_part_count(path->table, path->index, planner->arena);
     probe_io->scan.path = path;
-    probe_io->frequent_rows = cost_frequent_rows(path, plan_statistics(planner, path->table));
+    probe_io->frequent_rows =
+        cost_frequent_rows(path, plan_statistics(planner, path->table), planner->sets);
     probe_io->asks_all_shards = routing == 0 || routing > path->part_count;
     return true;
 }

@@ -34,7 +34,6 @@
 
 #define RELATIONS_MAX  10 /* a larger join is not planned several times */
 #define CONDITIONS_MAX 64
-#define FREQUENT_MAX   3                  /* most values that get a plan of their own */
 #define KEY_ROWS_FEW   (2 * COST_REQUEST) /* so few rows of one value need no special plan */
 /* A frequent value has at least this many times the rows of an average one. */
 #define SKEW_MIN 4
@@ -46,7 +45,7 @@
 struct constant_key {
     const struct expr *equality;
     uint32_t value_side; /* the argument of `equality` that is the known value */
-    struct expr *frequent[FREQUENT_MAX];
+    struct expr *frequent[FREQUENT_VALUES_MAX];
     uint32_t frequent_count;
     double rows; /* of the most frequent value, or else of an average one */
 };
@@ -228,15 +227,15 @@ static bool key_weigh(struct planner *planner, const struct join_outer_side *res
     }
     const double rows = (double)statistics->rows;
     const double average = rows / distinct_values(table, statistics, column->column, rows);
-    struct frequent_value values[FREQUENT_MAX];
-    const uint32_t count = frequent_values(table, statistics, column->column, values, FREQUENT_MAX);
+    struct frequent_value found[FREQUENT_VALUES_MAX];
+    const uint32_t count = frequent_values(table, statistics, column->column, planner->sets, found);
     key->rows = average;
     for (uint32_t i = 0; i < count; i++) {
-        if (values[i].rows < MAX(ASSUMED_TABLE_ROWS, average * SKEW_MIN)) break;
+        if (found[i].rows < MAX(ASSUMED_TABLE_ROWS, average * SKEW_MIN)) break;
         const struct value value =
-            row_value(table->layout, values[i].row, column->column, planner->arena);
+            row_value(table->layout, found[i].row, column->column, planner->arena);
         key->frequent[key->frequent_count++] = expr_constant(planner->arena, value, &column->type);
-        key->rows = MAX(key->rows, values[i].rows);
+        key->rows = MAX(key->rows, found[i].rows);
     }
     if (key->rows < KEY_ROWS_FEW || (!is_limited && key->frequent_count == 0)) return false;
     const double other = rows_without(planner, rest->where, item, column, rest->known);
