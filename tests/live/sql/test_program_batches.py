@@ -11,7 +11,8 @@ from queries import error_of, run
 
 ROWS = 1000
 VALUES = ", ".join(f"({i}, {i})" for i in range(1, ROWS + 1))
-REQUESTS_MAX = 40  # A few rounds to each of the shards. Single rows would need at least ROWS.
+# Beside short work a request has about 64 rows, so this allows for 2 * ROWS rows. Single rows would need at least ROWS.
+REQUESTS_MAX = 40
 TWIN = "SET @twin = 1;"
 
 
@@ -147,7 +148,8 @@ def test_a_failed_statement_does_not_raise_a_counter_for_its_later_rows(client, 
 def test_rows_with_explicit_ids_raise_the_counter_of_their_table(client):
     run(client, "CREATE TRIGGER h AFTER INSERT ON t FOR EACH ROW BEGIN INSERT log VALUES (9000 - NEW.id, 3); "
                 "INSERT log VALUES (8000 - NEW.id, 4); END")
-    assert requests_of(client, f"INSERT t VALUES {VALUES}") <= REQUESTS_MAX
+    values = ", ".join(f"({i}, {i})" for i in range(1, 2 * ROWS // 3 + 1))  # Each of them writes three rows.
+    assert requests_of(client, f"INSERT t VALUES {values}") <= REQUESTS_MAX
     run(client, "INSERT log (k) VALUES (7)")
     assert run(client, "SELECT id FROM log WHERE k = 7")[0] == (9000,)
 
