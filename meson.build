@@ -2,7 +2,7 @@
 # docs/internals/modules.md. A directory's meson.build lists its sources and the directories that it
 # depends on. tests/unit/<dir>/meson.build lists its tests.
 project('tessera', 'c',
-    version: '0.11.0',
+    version: '0.12.0',
     meson_version: '>= 1.0.0',
     default_options: [
         'c_std=gnu17',

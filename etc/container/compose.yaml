@@ -3,7 +3,7 @@
 name: tessera
 
 x-host: &host
-  image: ${TESSERA_IMAGE:-tessera:0.11.0}
+  image: ${TESSERA_IMAGE:-tessera:0.12.0}
   command: --peers=db1,db2,db3 --secret-file=/run/secrets/cluster --storage=2 --sql=1
   environment:
     MYSQL_ROOT_PASSWORD_FILE: /run/secrets/root-password
