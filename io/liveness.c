@@ -3,7 +3,7 @@
  * A thread that waits for a robust mutex gets EOWNERDEAD when the owner dies. The page has this
  * layout:
  *
- *     | magic | count | mutex of thread 0 | of thread 1 | ... | unused |
+ *     | magic | count | mutex of thread 0 | of thread 1 | ... | padding |
  *
  *   (LIVENESS-1) The owner never unlocks its mutexes. So a watcher that acquires one knows that the
  *       owning thread is dead. It gets EOWNERDEAD, or plain success if another watcher came first.
@@ -39,9 +39,11 @@ struct liveness_page {
     uint64_t magic;
     _Atomic uint32_t count; /* The number of mutexes in use. */
     pthread_mutex_t mutexes[LIVENESS_THREADS_MAX];
-    /* Release 0.10 watches only a file that has room for this. */
-    uint8_t unused[sizeof(pthread_mutex_t) + 80 * KIB];
 };
+
+/* Release 0.11 watches only a file of at least this size. This release accepts one without the
+ * padding, so the next series can drop it. */
+#define LIVENESS_FILE_BYTES (sizeof(struct liveness_page) + sizeof(pthread_mutex_t) + 80 * KIB)
 
 struct liveness_watcher {
     struct mailbox box;
@@ -77,7 +79,7 @@ struct liveness_page *liveness_hold(const char *path) {
     if (fd < 0) die_errno("cannot create %s", path);
     /* Allocate all blocks now, because a store into a hole would raise SIGBUS on a full disk.
      * posix_fallocate returns its error and does not set errno. */
-    errno = posix_fallocate(fd, 0, sizeof(struct liveness_page));
+    errno = posix_fallocate(fd, 0, LIVENESS_FILE_BYTES);
     if (errno != 0) die_errno("cannot create %s", path);
     struct liveness_page *liveness_page =
         mmap(NULL, sizeof *liveness_page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);

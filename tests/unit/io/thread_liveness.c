@@ -36,6 +36,7 @@ int main(void) {
     struct loop *loop = loop_open();
     struct liveness_watcher *watcher = liveness_watcher_open(loop, &sum, on_dead);
     liveness_watch(watcher, path, 1);
+    CHECK(truncate(path, 4096) == 0); /* A later release may omit the padding. */
     liveness_watch(watcher, path, 10);
     liveness_watch(watcher, "/nowhere", 100);
     kill(pid, SIGSTOP);
