@@ -29,7 +29,7 @@ struct format_range {
 
 /* The lowest level at which a cluster of these programs runs, which is that of the previous series.
  * A controller raises the level of an older cluster to it (UPGRADE-5). */
-#define FORMAT_LEVEL_RUNNING_MIN FORMAT_LEVEL_0_10
+#define FORMAT_LEVEL_RUNNING_MIN FORMAT_LEVEL_0_11
 
 /* Returns the levels of the files that this program reads. */
 struct format_range format_range_of_program(void);

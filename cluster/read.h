@@ -181,7 +181,7 @@ MUST_USE enum status scan_read_bundle(struct txn *txn, struct scan_spec *specs_i
  * before the first configuration has arrived. */
 uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *table);
 /* Returns whether the table's non-locking scans support scan_spec.prefix_parts. */
-bool cluster_can_skip(const struct cluster *cluster, const struct table *table);
+bool cluster_can_skip(const struct table *table);
 /* Returns the number of shards that have to read the spec's keys or ranges of its index (K1), and
  * sends nothing. cluster_shard_count must not be 0 for the table. */
 uint32_t scan_count_shards(struct cluster *cluster, const struct scan_spec *spec,

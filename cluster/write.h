@@ -48,7 +48,7 @@ enum write_extent {
     WRITE_WHOLE_STATEMENT,
     /* The same, for a transaction that has sent only locking reads, which the caller can repeat. If
      * the commit aborts, the rows are written under a new transaction number and are not committed.
-     * The caller must then take its locks again (X24). This needs FORMAT_LEVEL_0_11. */
+     * The caller must then take its locks again (X24). */
     WRITE_AFTER_LOCKS
 };
 

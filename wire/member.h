@@ -177,8 +177,8 @@ enum node_action {
     F(u64, time_error_us) F(u8, time_has_majority) F(u64, dictionary_room_bytes, FORMAT_LEVEL_0_10)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. has_exited is 1
- * if the sender knows for certain that the node is dead. From FORMAT_LEVEL_0_11 on, the controller
- * passes such a proof on to the dead node's group (T15). */
+ * if the sender knows for certain that the node is dead. The controller passes such a proof on to
+ * the dead node's group (T15). */
 #define SUSPECT_FIELDS(F) F(u16, node) F(u32, suspect_incarnation) F(u8, has_exited)
 
 /* UNREACHED: node -> controller. `nodes` lists, each as a u16, the live storage nodes to which the

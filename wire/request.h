@@ -178,8 +178,8 @@ enum commit_mode {
      * record is confirmed. */
     COMMIT_AFTER = 1,
     /* The other modes are for a transaction whose WRITE requests all have these modes, and are sent
-     * at once (X24). From format level 19 on, READ requests may precede them. This request is not
-     * the shard's last, and gets no reply. */
+     * at once (X24). READ requests may precede them. This request is not the shard's last, and gets
+     * no reply. */
     COMMIT_FOLLOWS = 2,
     /* The request is the shard's last, and `carried` is the encoded body of a COMMIT or a PREPARE.
      * The shard runs that if all of the transaction's requests have succeeded. The reply, also a

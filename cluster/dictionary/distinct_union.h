@@ -17,7 +17,7 @@
 struct distinct_union {
     uint64_t row_count; /* It bounds the result, because a sketch keeps the keys of deleted rows. */
     uint64_t guess;     /* The result if a shard has sent no sketch. */
-    bool lacks_sketch;  /* That is so for the primary key, and below format level 19. */
+    bool lacks_sketch;  /* That is so for the primary key. */
     bool is_sampled;    /* The union has only the hashes below `threshold`. */
     uint64_t threshold;
     uint32_t count;

@@ -12,7 +12,6 @@
  *
  * When buckets have moved, the keys or ranges that a shard has refused are split again (E3a).
  */
-#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
@@ -461,9 +460,8 @@ struct slice scan_split_resume(const struct scan_split *split, struct scan_curso
 
 /* ---- for the executor and EXPLAIN ---- */
 
-bool cluster_can_skip(const struct cluster *cluster, const struct table *table) {
-    return cluster_format_level(cluster) >= FORMAT_LEVEL_0_11 && !table_is_temporary(table) &&
-           !table_is_replicated(table->definition);
+bool cluster_can_skip(const struct table *table) {
+    return !table_is_temporary(table) && !table_is_replicated(table->definition);
 }
 
 uint32_t cluster_shard_count(const struct cluster *cluster, const struct table *table) {

@@ -12,7 +12,6 @@
  * and goes on in all other shards, because this daemon's bucket map may be out of date. Any
  * SQL daemon can decide a branch, even one that has never seen it.
  */
-#include "base/format_level.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/transaction.h"
@@ -215,8 +214,7 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
         struct message *message =
             rpc_to_shard(cluster, &rpcs[i], MESSAGE_BRANCH_TABLES, cluster->route.shards[i].shard);
         message->branch_tables.revision = configuration->revision;
-        message->branch_tables.lists_stamping =
-            users == USERS_STAMPING_TOO && configuration->format_level >= FORMAT_LEVEL_0_11;
+        message->branch_tables.lists_stamping = users == USERS_STAMPING_TOO;
     }
     struct buffer tables = buffer_of(arena);
     enum status status = rpc_wait_all(rpcs, count, waiter, TABLES_WAIT_MS);

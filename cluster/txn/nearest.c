@@ -79,9 +79,7 @@ static bool backup_has_covered(const struct txn *txn, const struct route_shard *
 }
 
 /* The daemon's own reads stay at the primaries, so that an idle cluster renews no loans. */
-static bool txn_reads_near(const struct txn *txn) {
-    return txn->options.is_of_client && cluster_format_level(txn->cluster) >= FORMAT_LEVEL_0_11;
-}
+static bool txn_reads_near(const struct txn *txn) { return txn->options.is_of_client; }
 
 bool nearest_choose_backup(const struct txn *txn, uint16_t shard, struct route_shard *backup_out) {
     struct route_shard *route = route_shard_find(&txn->cluster->route, shard);

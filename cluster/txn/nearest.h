@@ -20,8 +20,8 @@
  *   (NEAREST-4) A transaction that finds no suitable snapshot takes a new one, as a strict read
  *       does. The daemon keeps that one too, for the session's next reads.
  *   (NEAREST-5) A read goes to the nearest backup if that has covered the read's snapshot. So does
- *       any other read of a client from format level 19 on (T16, T17). This is only a matter of
- *       latency, because a backup checks again.
+ *       any other read of a client (T16, T17). This is only a matter of latency, because a backup
+ *       checks again.
  *   (NEAREST-6) Renewals slow down as the number of shards grows, so that a daemon sends at most
  *       one COVER message in SHARD_US on average.
  *   (NEAREST-7) A snapshot brings a read index only to the backups that were read at one of the

@@ -59,9 +59,7 @@ static void boundaries_find(const struct txn *txn, struct boundaries *boundaries
 
 /* The widest range is the one that grows, as the runs of a trigger or of a loop do. */
 void txn_settle_statements(struct txn *txn) {
-    if (txn->statement <= STATEMENTS_MIN || txn->nesting_depth > TXN_OUTER_STATEMENTS_MAX ||
-        cluster_format_level(txn->cluster) < FORMAT_LEVEL_0_11)
-        return;
+    if (txn->statement <= STATEMENTS_MIN || txn->nesting_depth > TXN_OUTER_STATEMENTS_MAX) return;
     struct boundaries boundaries;
     boundaries_find(txn, &boundaries);
     uint32_t from = MAX(txn->previous_savepoint, 1u); /* Statements are numbered from 1. */

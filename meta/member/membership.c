@@ -34,7 +34,6 @@
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
 #include "meta/member/membership.h"
-#include "base/format_level.h"
 #include "base/planted.h"
 #include "meta/core/context.h"
 
@@ -102,7 +101,7 @@ void members_on_message(struct controller *controller, const struct message *mes
 static void group_tell_exit(struct controller *controller, uint16_t dead, uint32_t incarnation) {
     const struct placement *placement = &controller->state.placement;
     const struct meta_node *of = node_of(controller, dead);
-    if (controller->epoch == 0 || placement->format_level < FORMAT_LEVEL_0_11) return;
+    if (controller->epoch == 0) return;
     for (uint32_t i = 0; of != NULL && of->group != 0 && i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->group == of->group && node != of && node->is_live)

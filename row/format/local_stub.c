@@ -94,7 +94,7 @@ static uint16_t kept_bytes(const struct stub_options *options, uint32_t index, s
 static size_t inline_bytes_max_of(const struct stub_options *options, const struct row_parts *row) {
     const uint32_t count = options->layout->shapes[row->count].variable_count;
     size_t short_bytes = 0;
-    for (uint32_t i = 0; i < count && options->wide_row_bytes != 0; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const size_t size = variable_bytes(row, i).size;
         if (size <= LOCAL_INLINE_BYTES_MAX) short_bytes += size;
     }
@@ -110,7 +110,6 @@ struct slice local_stub_of_row(const struct stub_options *options, size_t key_si
         row_is_stub(row) ? stub_open(row) : (struct stub){.part_bytes = options->part_bytes};
     const struct row_parts parts = row_open(layout, row.data);
     const size_t inline_bytes_max = inline_bytes_max_of(options, &parts);
-    const uint32_t count_max = options->wide_row_bytes != 0 ? LOCAL_CUTS_MAX : LOCAL_CUTS_MAX_0_10;
     struct cut_list all, resized;
     all.count = resized.count = 0;
     for (uint16_t slot = 0; slot < parts.count; slot++) {
@@ -124,7 +123,7 @@ struct slice local_stub_of_row(const struct stub_options *options, size_t key_si
         const uint16_t variable = parts.places[column].variable_before;
         const struct slice value = variable_bytes(&parts, variable);
         const uint16_t kept = kept_bytes(options, column, value, inline_bytes_max);
-        if (kept == 0 || old.cut_count + resized.count >= count_max) continue;
+        if (kept == 0 || old.cut_count + resized.count >= LOCAL_CUTS_MAX) continue;
         all.items[all.count++] =
             (struct stub_cut){options->tag, (uint32_t)value.size, slot, variable, kept};
         resized.items[resized.count++] = (struct stub_cut){.size = kept, .variable = variable};

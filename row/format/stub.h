@@ -52,7 +52,6 @@
 #define STUB_TAIL_BYTES         14
 #define STUB_LOCAL              0x8000u
 #define LOCAL_CUTS_MAX          256 /* InnoDB has room for fewer such columns. */
-#define LOCAL_CUTS_MAX_0_10     64
 #define LOCAL_CUT_BYTES         18
 #define LOCAL_TRAILER_BYTES_MAX (LOCAL_CUTS_MAX * LOCAL_CUT_BYTES + STUB_TAIL_BYTES)
 /* A shard splits and joins a row in one step, so it leaves a longer one to the SQL daemon. */
@@ -100,7 +99,7 @@ struct stub_options {
     /* The minimum size of the chunks (parts) in which long values are stored. The size grows if the
      * row would have too many parts. */
     uint32_t part_bytes;
-    /* For a local stub: LOCAL_WIDE_ROW_BYTES, less in tests, or 0 below FORMAT_LEVEL_0_11. */
+    /* For a local stub: LOCAL_WIDE_ROW_BYTES, or less in tests. */
     uint32_t wide_row_bytes;
 };
 /* Builds the stub of a row, which is the row with its long values truncated, in `arena`. Returns

@@ -26,7 +26,6 @@
  *       are written, because the repetition of a failed batch may stop at an earlier row.
  */
 #include "sql/dml/insert.h"
-#include "base/format_level.h"
 #include "cluster/cluster.h"
 #include "cluster/counters.h"
 #include "cluster/database_quota.h"
@@ -382,8 +381,7 @@ static bool may_lock_parents_early(const struct insertion *insertion) {
     if (!is_lone_write(insertion) || context->insert_id != 0 ||
         !dml_parents_are_known(insertion->batch.foreign_keys, (uint32_t)insertion->counter_column))
         return false;
-    return !cluster_sequence_is_cached(context->cluster, table) &&
-           cluster_format_level(context->cluster) >= FORMAT_LEVEL_0_11 && !dml_has_key_lists(table);
+    return !cluster_sequence_is_cached(context->cluster, table) && !dml_has_key_lists(table);
 }
 
 /* Generates the AUTO_INCREMENT value of a row in a table with foreign keys. */

@@ -11,8 +11,8 @@
  *   (EXEC-SKIP-2) All requests must read the same snapshot. When plain reads take locks
  *       (SERIALIZABLE), a value could be inserted between two requests, so the whole index is read
  *       instead.
- *   (EXEC-SKIP-3) The SQL daemon makes the seeks below FORMAT_LEVEL_0_11, and for temporary and
- *       replicated tables, whose rows it has itself.
+ *   (EXEC-SKIP-3) The SQL daemon makes the seeks for temporary and replicated tables, whose rows it
+ *       has itself.
  */
 #include "sql/exec/execution.h"
 #include "sql/expr/node.h"
@@ -128,8 +128,7 @@ static enum status add_rest(const struct skipping *skipping, struct access_list 
 }
 
 bool exec_shards_skip(const struct execution *execution, const struct plan_scan *plan) {
-    return !txn_reads_lock(execution->context->txn) &&
-           cluster_can_skip(execution->context->cluster, plan->path->table);
+    return !txn_reads_lock(execution->context->txn) && cluster_can_skip(plan->path->table);
 }
 
 /* Leaves the seeks to the shards. The scan gets the whole index, unless no row can match. */

@@ -240,7 +240,6 @@ static enum status put_folding(struct sql_server *server, struct waiter *waiter)
                                       .database = SYSTEM_DATABASE,
                                       .name = FOLDING_OBJECT,
                                       .object = slice_of(&format, 1)};
-    if (cluster_format_level(server->options.cluster) < format) return STATUS_UNSUPPORTED;
     return put(server, waiter, &change);
 }
 

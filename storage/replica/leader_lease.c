@@ -16,12 +16,6 @@ struct leader_lease *leader_lease_open(struct shard *shard) {
     return lease;
 }
 
-/* Release 0.10 gives no promises. A new primary learns its term from a configuration, which has at
- * least the level by which an earlier primary has taken a lease (E7). */
-static bool cluster_has_leases(const struct store_common *store) {
-    return store->configuration != NULL && store->configuration->format_level >= FORMAT_LEVEL_0_11;
-}
-
 /* Only a Unix socket proves that a daemon is on this host. A daemon without an address has not
  * started yet, or its host has been removed. */
 bool leader_lease_spans_hosts(const struct cluster_configuration *configuration,
@@ -48,7 +42,7 @@ static bool peer_refuses_leases(const struct shard *shard) {
 
 bool leader_lease_is_enabled(const struct shard *shard) {
     const struct store_common *store = shard->store;
-    if (store->options.lease_us == 0 || !cluster_has_leases(store)) return false;
+    if (store->options.lease_us == 0 || store->configuration == NULL) return false;
     if (PLANTED(TRUST_GUEST_CLOCK)) return true;
     return !(store->options.clock_may_stop && store->spans_hosts) && !peer_refuses_leases(shard);
 }
@@ -157,8 +151,7 @@ void leader_lease_take_over(struct shard *shard) {
         shard_log_term(shard, shard->log.confirmed) >= lease->holder.term)
         lease->earlier_promise_until_us = 0; /* LEADER-LEASE-4 */
     if (PLANTED(TRUST_SUSPICION) && holder_seems_dead(shard)) lease->promise_until_us = 0;
-    const bool may_have_holder =
-        shard->term > 1 && cluster_has_leases(shard->store) && group_has_other_member(shard);
+    const bool may_have_holder = shard->term > 1 && group_has_other_member(shard);
     if (!may_have_holder || PLANTED(SERVE_DURING_PROMISE))
         lease->promise_until_us = lease->earlier_promise_until_us = 0;
 }

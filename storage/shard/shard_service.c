@@ -419,8 +419,7 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                                          .samples = buffer_slice(&samples),
                                                          .sample_rows = buffer_slice(&rows)};
     struct buffer sketches = buffer_of(out->arena);
-    if (shard->store->configuration->format_level >= FORMAT_LEVEL_0_11)
-        fragment_sample_sketches(table->fragment, &sketches);
+    fragment_sample_sketches(table->fragment, &sketches);
     answer->statistics_reply.sketches = buffer_slice(&sketches);
     answer->statistics_reply.cold_rows = fragment_cold_count(table->fragment);
     /* No sample covers write intents. */

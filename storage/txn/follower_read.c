@@ -144,11 +144,8 @@ static bool rows_are_consistent(const struct shard *shard, const struct read *re
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
 
-/* A primary of release 0.10 would not understand the requests that a near read causes. */
 static bool read_is_near(const struct shard *shard, const struct read *read) {
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    return read->wait_policy == WAIT_NOWAIT && configuration != NULL &&
-           configuration->format_level >= FORMAT_LEVEL_0_11;
+    return read->wait_policy == WAIT_NOWAIT && shard->store->configuration != NULL;
 }
 
 /* Returns OK if the rows allow a read of the newest versions, and otherwise its refusal. */

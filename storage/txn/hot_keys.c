@@ -179,7 +179,7 @@ static void sample_count(struct shard *shard, const struct key_use *use, struct 
     if (shard_leads(shard)) {
         epochs_advance(hot_keys, shard->store->now_us);
         sketch_add(&hot_keys->accesses, use);
-    } else if (shard->store->configuration->format_level >= FORMAT_LEVEL_0_11) {
+    } else {
         shard_message(shard, MESSAGE_KEY_SAMPLED, shard->configured.primary, shard->id, out)
             ->key_sampled = (struct key_sampled){use->table_id, use->index_id, use->is_scattered,
                                                  use->weight, arena_copy(out->arena, use->key)};

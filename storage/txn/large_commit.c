@@ -14,7 +14,6 @@
  */
 #include "storage/txn/large_commit.h"
 
-#include "base/format_level.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/txn/chain.h"
@@ -89,8 +88,7 @@ bool large_commit_needs_seal(const struct shard *shard, const struct shard_txn *
     if (txn->chain_first == 0 || txn->seal_until_us != 0 || txn->dictionary != NULL) return false;
     const uint64_t weight = txn->part_weight + chain_part_weight(last->op_count, last->ops.size);
     const uint64_t factor = job_limits(shard->store).yields ? 1 : SEAL_WEIGHT_FACTOR;
-    return chain_is_large(shard, txn->chain_first, weight / factor) && !replica_is_alone(shard) &&
-           shard->store->configuration->format_level >= FORMAT_LEVEL_0_11;
+    return chain_is_large(shard, txn->chain_first, weight / factor) && !replica_is_alone(shard);
 }
 
 static bool txn_awaits_restoring(struct shard *shard, const struct shard_txn *txn) {

@@ -36,9 +36,7 @@ static uint64_t txn_kept_bytes(const struct shard *shard, const struct shard_txn
                      lock_range_bytes_of(shard->locks, txn->slot) +
                      writer_kept_bytes(shard->fragments, txn->slot) +
                      MIN(row_bytes, memory_large_bytes(&shard->store->memory));
-    /* Below format level 18, all clients share account 0, and no WRITE can drop its rows (M3). The
-     * queue for one wide row would then use up the share of every client. */
-    const struct request *request = txn->account->hash != 0 ? txn->suspended : NULL;
+    const struct request *request = txn->suspended;
     if (request != NULL && request->ops == NULL && request->wait != REQUEST_MEMORY)
         bytes += message_size(request->message);
     return bytes;
@@ -78,7 +76,7 @@ static bool txn_stays_small(const struct run *run) {
     const struct message *message = run->message;
     const bool may_drop =
         message->header.kind == MESSAGE_WRITE && message->write.resend != RESEND_NEVER;
-    const size_t bytes = may_drop || run->txn->account->hash == 0 ? 0 : message_size(message);
+    const size_t bytes = may_drop ? 0 : message_size(message);
     return run->txn->charged_bytes + bytes <= SMALL_TXN_BYTES;
 }
 

@@ -202,8 +202,7 @@ static struct stub_options split_options(const struct shard *shard,
     const uint32_t wide_row_bytes = is_test ? LOCAL_WIDE_ROW_BYTES / 8 : LOCAL_WIDE_ROW_BYTES;
     return (struct stub_options){
         layout->definition, layout->row, hash_pair(options->registration_nonce, number),
-        is_test ? LOCAL_INLINE_BYTES_MAX : STUB_SMALL_PART_BYTES,
-        shard->store->configuration->format_level >= FORMAT_LEVEL_0_11 ? wide_row_bytes : 0};
+        is_test ? LOCAL_INLINE_BYTES_MAX : STUB_SMALL_PART_BYTES, wide_row_bytes};
 }
 
 struct row_split {

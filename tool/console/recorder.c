@@ -177,7 +177,7 @@ static struct recording *recording_open(struct history_recorder *recorder) {
     return recording;
 }
 
-/* Only a daemon that has a workload log gets an address, because release 0.10 has none. */
+/* Only a SQL daemon gets an address, because no other has a workload log. */
 static void daemon_describe(const struct node_state *node, struct json_builder *daemons) {
     const struct json *workload = json_get(json_get(node->reply, "sql"), "workload");
     struct json_builder json = json_build_object(daemons->arena);

@@ -23,7 +23,7 @@ enum count_value {
     COUNT_HOST,
     COUNT_CURRENT,
     COUNT_TOTAL,
-    COUNT_STATEMENTS, /* Release 0.10 does not send the values from here on. */
+    COUNT_STATEMENTS,
     COUNT_DURATION_NS,
     COUNT_FULL_SCANS,
     COUNT_MEMORY_BYTES,

@@ -15,7 +15,7 @@ from live import BUILD, CACHE, ROOT, expect, import_from, output_of
 
 OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "releases", "newer")
 # The programs of this tree read LOWEST_LEVEL to FORMAT_LEVEL, and a new cluster has the latter.
-LOWEST_LEVEL, RUNNING_LEVEL_MIN, *_, FORMAT_LEVEL = map(int, re.findall(r"define FORMAT_LEVEL\w* (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text()))
+LOWEST_LEVEL, *_, RUNNING_LEVEL_MIN, FORMAT_LEVEL = map(int, re.findall(r"define FORMAT_LEVEL\w* (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text()))
 NEW_LEVEL = FORMAT_LEVEL + 1
 NAMES = ("tessera", "tessera-metad", "tessera-spatial", "tessera-sqld", "tessera-stored", "tessera-streamd")
 

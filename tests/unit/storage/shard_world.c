@@ -118,7 +118,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
     arena_close(&arena);
 }
 
-static uint8_t first_format_level = FORMAT_LEVEL_0_10;
+static uint8_t first_format_level = FORMAT_LEVEL_RUNNING_MIN;
 
 void world_use_old_format(void) { first_format_level = FORMAT_LEVEL; }
 

@@ -36,8 +36,9 @@ static void sample_open(struct sample *s) {
                                          .index_count = 2,
                                          .columns = s->columns,
                                          .indexes = s->indexes};
-    s->recipe = (struct stub_options){&s->table, row_layout_of_table(&s->table, &s->arena), 77,
-                                      .part_bytes = PART_BYTES};
+    s->recipe =
+        (struct stub_options){&s->table, row_layout_of_table(&s->table, &s->arena), 77,
+                              .part_bytes = PART_BYTES, .wide_row_bytes = LOCAL_WIDE_ROW_BYTES};
 }
 
 static struct slice sample_row(struct sample *s, uint32_t chars, uint32_t size) {

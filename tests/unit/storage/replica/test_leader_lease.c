@@ -90,12 +90,6 @@ Test(lease, is_renewed_only_for_a_second_after_a_read) {
     cr_assert_eq(append_count, 0);
 }
 
-Test(lease, does_not_exist_while_release_0_10_may_run) {
-    open_at_level(2, FORMAT_LEVEL_0_10);
-    cut_node = WORLD_NODE_FIRST;
-    cr_assert_eq(world_read(world, 1, 1, 0), WORLD_NO_ANSWER);
-}
-
 Test(lease, does_not_replace_the_check_of_a_higher_fence) {
     open_at_level(2, FORMAT_LEVEL_0_11);
     struct message *read = world_read_message(world, 1, 1, world_snapshot(world));

@@ -2,7 +2,6 @@
  * T17). */
 #include <criterion/criterion.h>
 
-#include "base/format_level.h"
 #include "storage/replica/loan.h"
 #include "storage/txn/hot_keys.h"
 #include "tests/unit/storage/shard_world.h"
@@ -63,7 +62,6 @@ static struct message *put(uint32_t id, int32_t k) {
 /* Opens a cluster with the rows (1, 5) and (2, 6), in which the second node has just got a loan. */
 static void open_with_loan(uint32_t node_count) {
     world = world_open(node_count, 1);
-    world->format_level = FORMAT_LEVEL_0_11;
     world->drops = filter;
     world_publish(world);
     world_create_table(world);

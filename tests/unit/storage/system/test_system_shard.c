@@ -54,6 +54,7 @@ Test(system_shard, a_sequence_request_is_not_answered_without_a_leader_check) {
     struct shard_world *world = world_open(2, 1);
     cr_assert_eq(draw(world, 3, 1, 0)->first, 1);
     world->drops = drop_confirms;
+    world_run_for(world, STORE_LEASE_US);
     struct message *request = world_request(world, MESSAGE_SEQUENCE, SHARD_SYSTEM);
     request->sequence = (struct sequence){.table_id = 3, .count = 1};
     cr_assert_null(world_ask(world, request));

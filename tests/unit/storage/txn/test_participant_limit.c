@@ -48,26 +48,21 @@ static struct message *wide_put(uint64_t account, uint64_t txn, uint32_t request
 }
 
 /* The queue is larger than the memory that other accounts have left. */
-static void queue_for_one_row(uint64_t account) {
+static void queue_for_one_row(void) {
     store->accounts.bytes += memory_limit_bytes(&store->memory) / 100 * 80 - 600 * KIB;
-    cr_assert_eq(ask(world, wide_put(account, HOLDER, 1)), STATUS_OK);
+    cr_assert_eq(ask(world, wide_put(ANN, HOLDER, 1)), STATUS_OK);
     for (uint32_t i = 1; i <= WAITER_COUNT; i++)
-        cr_assert_eq(ask(world, wide_put(account, HOLDER + i, 1)), WAITING);
+        cr_assert_eq(ask(world, wide_put(ANN, HOLDER + i, 1)), WAITING);
 }
 
 Test(participant_limit, a_queue_leaves_room_for_the_holder_of_its_lock) {
-    queue_for_one_row(ANN);
+    queue_for_one_row();
     cr_assert_lt(lock_wait_count(primary_of(world, 1)->locks), WAITER_COUNT);
     cr_assert_eq(ask(world, wide_put(ANN, HOLDER, 2)), STATUS_OK);
 }
 
-Test(participant_limit, waiting_requests_without_an_account_are_not_charged) {
-    queue_for_one_row(0);
-    cr_assert_eq(lock_wait_count(primary_of(world, 1)->locks), WAITER_COUNT);
-}
-
 Test(participant_limit, writes_above_the_share_drop_their_rows_and_still_time_out) {
-    queue_for_one_row(ANN);
+    queue_for_one_row();
     store->waiting_ops.share_bytes = 100 * KIB;
     struct message *put = NULL;
     for (uint32_t i = 0; i < 10; i++) {

@@ -103,6 +103,4 @@ Test(advice, it_needs_the_counts_of_all_sql_daemons) {
     cr_assert(prefers_b(advice_for(0, 1000, 0, 0)));
     report.nodes[2].reply = NULL;
     cr_expect_str_empty(report_zone_advice(&report));
-    report.nodes[2].reply = parsed("{\"cluster\":{\"commits\":5}}"); /* Release 0.10 sends this. */
-    cr_expect_str_empty(report_zone_advice(&report));
 }
