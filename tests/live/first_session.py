@@ -50,9 +50,9 @@ class Terminal:
 
 def main():
     port = sys.argv[1] if len(sys.argv) > 1 else "3306"
-    session = parse_blocks(pathlib.Path("README.md").read_text(encoding="utf-8"))[0]
+    session = "".join(block.text for block in parse_blocks(pathlib.Path("README.md").read_text(encoding="utf-8")))
     terminal = None
-    for prompt, command, expected in parse_transcript(session.text.replace("3306", port)):
+    for prompt, command, expected in parse_transcript(session.replace("3306", port)):
         if prompt != "$":
             actual = terminal.enter(command)
         elif INTERACTIVE_CLIENT.fullmatch(command):
