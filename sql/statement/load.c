@@ -8,8 +8,8 @@
  * list are set before the expressions of SET read them. Files on the server are never read: without
  * LOCAL the statement fails as it does in MySQL when secure_file_priv is NULL.
  *
- *   (LOAD-1) As in MySQL, LOCAL implies IGNORE. The server cannot stop the client's transfer, so a
- *       bad row raises a warning instead of an error.
+ *   (LOAD-1) As in MySQL, LOCAL implies IGNORE, so a bad row raises a warning instead of an error.
+ *       With REPLACE it does not, and in strict mode a bad row then fails the statement.
  *   (LOAD-2) The file is requested when the first row is needed, so errors in names come before the
  *       transfer. After the request, the server reads all that the client sends before it replies.
  *   (LOAD-3) The file can be read only once, so the statement is never retried. It is one INSERT
@@ -227,6 +227,15 @@ static struct value value_of_field(struct load *load, const struct load_field *f
     return value_of_string(text, collation);
 }
 
+/* Reports a line with too few or too many fields (LOAD-1). */
+static enum status report_irregular_line(struct load *load, enum mysql_error error) {
+    struct frame *frame = load->session->frame;
+    if (frame->is_strict)
+        return diagnostics_error(frame->diagnostics, error, (long)load->row_count);
+    diagnostics_warn(frame->diagnostics, CONDITION_WARNING, error, (long)load->row_count);
+    return STATUS_OK;
+}
+
 /* Reads the line's next field, or its substitute if the line is too short. Assigns it if the target
  * is a user variable. */
 static enum status next_value(struct load *load, uint32_t place, struct value *out) {
@@ -236,9 +245,7 @@ static enum status next_value(struct load *load, uint32_t place, struct value *o
     if (status == STATUS_END) {
         field = target->absent;
         field.is_null |= target->is_variable;
-        diagnostics_warn(load->session->frame->diagnostics, CONDITION_WARNING,
-                         ER_WARN_TOO_FEW_RECORDS, (long)load->row_count);
-        status = STATUS_OK;
+        status = report_irregular_line(load, ER_WARN_TOO_FEW_RECORDS);
     }
     if (status != STATUS_OK) return status;
     if (field.is_too_long)
@@ -258,10 +265,8 @@ static enum status end_line(struct load *load) {
     if (status == STATUS_END) return STATUS_OK;
     bool is_nothing = status == STATUS_OK && field.text.size == 0 && load->reader.line_is_over;
     if (is_nothing) return STATUS_OK; /* The line ends with a field terminator. */
-    diagnostics_warn(load->session->frame->diagnostics, CONDITION_WARNING, ER_WARN_TOO_MANY_RECORDS,
-                     (long)load->row_count);
     while (status == STATUS_OK) status = load_reader_field(&load->reader, &load->row_arena, &field);
-    return status == STATUS_END ? STATUS_OK : status;
+    return status == STATUS_END ? report_irregular_line(load, ER_WARN_TOO_MANY_RECORDS) : status;
 }
 
 static enum status load_next(const struct virtual_table *table, void *session,
@@ -373,9 +378,7 @@ static enum status run_insert(struct load *load) {
     struct session *session = load->session;
     const struct query query = {.ast = insert_of(load),
                                 .parse_mode = session->settings->parse_mode,
-                                /* is_lenient turns errors about bad values into warnings for
-                                 * REPLACE too, as LOCAL requires (LOAD-1). */
-                                .is_lenient = 1,
+                                .is_lenient = load->ast->duplicate != AST_LOAD_REPLACE,
                                 .is_own = 1,
                                 .is_translated = 1};
     frame_push(session)->table = &load->base;

@@ -155,7 +155,7 @@ def numbers(port, load):
 def odd(port, load):
     sql(port, "CREATE TABLE tools.odd (a INT PRIMARY KEY, b VARCHAR(40), c INT DEFAULT 9)")
     return load(b'head\n1;x\\ty;\\N\n2;"quoted; ""twice""";5;more\n\n3\n',
-                """REPLACE INTO TABLE odd FIELDS TERMINATED BY ';' OPTIONALLY ENCLOSED BY '"' IGNORE 1 LINES""")
+                """INTO TABLE odd FIELDS TERMINATED BY ';' OPTIONALLY ENCLOSED BY '"' IGNORE 1 LINES""")
 
 
 @pytest.fixture(scope="module")
@@ -189,6 +189,21 @@ def test_load_skips_duplicates_with_a_warning_each(numbers, load):
 def test_load_escapes_quotes_nulls_and_irregular_lines(port, odd):
     assert "\nRecords: 4 " in odd
     assert sql(port, "SELECT * FROM tools.odd ORDER BY a") == '0\tNULL\t0\n1\tx\\ty\tNULL\n2\tquoted; "twice"\t5\n3\tNULL\t0'
+
+
+@pytest.mark.parametrize("line, error, adjusted", [
+    ("1\t999\tab", 1264, "1\t127\tab"), ("1\t5\tabc", 1406, "1\t5\tab"), ("1\t5", 1261, "1\t5\t"),
+    ("1\t5\tab\tmore", 1262, "1\t5\tab"), ("1\tx\tab", 1366, "1\t0\tab")])
+def test_a_load_with_replace_adjusts_a_bad_line_only_outside_strict_mode(mysql, port, tmp_path, line, error, adjusted):
+    sql(port, """DROP TABLE IF EXISTS tools.kept; CREATE TABLE tools.kept (id INT PRIMARY KEY, v TINYINT NOT NULL, c CHAR(2) NOT NULL);
+                 INSERT INTO tools.kept VALUES (1, 1, 'a')""")
+    (tmp_path / "rows").write_text(f"{line}\n" + "1\t2\tb\n" * 50000)
+    replace = f"LOAD DATA LOCAL INFILE '{tmp_path}/rows' REPLACE INTO TABLE tools.kept"
+    fails(*mysql, "--local-infile=1", "-e", replace, saying=f"ERROR {error}")
+    assert sql(port, "SELECT * FROM tools.kept") == "1\t1\ta"
+    (tmp_path / "rows").write_text(f"{line}\n")
+    succeeds(*mysql, "--local-infile=1", "-e", f"SET sql_mode = ''; {replace}")
+    assert sql(port, "SELECT * FROM tools.kept") == adjusted
 
 
 def test_a_missing_field_is_zero_and_not_the_default(port, load):
