@@ -204,7 +204,7 @@ static enum status on_rows(struct shard *shard, const struct message *message,
                            const struct shard_table *table, struct effects *out) {
     const struct bulk_request *bulk = &message->bulk_request;
     struct record record = {.kind = RECORD_BULK_ROWS,
-                            .bulk_rows = {bulk->table_id, bulk->number, bulk->ops}};
+                            .bulk_rows = {bulk->table_id, bulk->number, .ops = bulk->ops}};
     const bool is_new = bulk->number > last_logged_number(shard, bulk, table->fragment);
     if (is_new && !table->layout->is_index_table && !PLANTED(OMIT_LOAD))
         record.bulk_rows.load_id = bulk->load_id; /* BULK-5 */
