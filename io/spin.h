@@ -1,7 +1,7 @@
 /* io/spin.h: adaptive spinning, which decides how long the event loop polls before it sleeps.
  *
  * The idea follows Karlin et al., "Empirical Studies of Competitive Spinning for a Shared-Memory
- * Multiprocessor", SOSP 1991. "Spinning" in io/README.md has the reasons and the measurements.
+ * Multiprocessor", SOSP 1991. "Spinning" in io/README.md has the reasons.
  *
  *   (SPIN-1) A wait that ends during the spin saves a wakeup, and that gain is the credit that pays
  *       for further spinning. A short sleep earns a little credit too, so that spinning resumes

@@ -1,7 +1,8 @@
 /* cluster/rpc/follower_read.h: chooses the replica of a shard that serves a non-locking read.
  *
- * Reads go to the primary, unless it is overloaded and its backups are not (T11). Every reply
- * carries the load of its node, so this needs neither extra messages nor configuration.
+ * Reads go to the primary, unless a backup is nearer (T16, T17), or the primary is overloaded and
+ * its backups are not (T11). Every reply carries the load of its node, so this needs neither extra
+ * messages nor configuration.
  */
 #ifndef CLUSTER_RPC_FOLLOWER_READ_H
 #define CLUSTER_RPC_FOLLOWER_READ_H

@@ -217,7 +217,7 @@ static enum status text_of(const struct conversion *c, struct slice *out) {
         enum status status = charset_convert_yielding(from, to, *out, work, out);
         return status == STATUS_OK && is_valid ? STATUS_OK : STATUS_INVALID;
     }
-    /* Release 0.9 cannot read the codes of gb18030 that Unicode lacks. */
+    /* A column of release 0.9 keeps refusing the codes of gb18030 that Unicode lacks. */
     if (to == CHARSET_GB18030 && c->type->collation < COLLATION_REVISED) to = CHARSET_UTF8MB4;
     /* The bytes need no conversion. Keep them up to the first ill-formed one. */
     size_t valid = charset_check_yielding(to, *out, work.waiter);

@@ -147,14 +147,13 @@ static void shard_watch(struct store *store, struct shard *shard, struct shard_d
 void damage_on_beat(struct store *store, struct effects *out) {
     struct damage *damage = &store->damage;
     struct store_common *common = &store->common;
-    if (common->configuration != NULL && common->configuration->format_level >= FORMAT_LEVEL_0_10)
-        lsm_allow_repair(common->lsm);
+    if (common->configuration != NULL) lsm_allow_repair(common->lsm);
     verify_for_peers(store);
     const uint64_t logged = damage->file_number;
     damage->file_number = lsm_damaged_file(common->lsm);
     if (damage->file_number != 0 && damage->file_number != logged) damage_log(store, out);
     bool is_damaged = damage->file_number != 0;
-    bool needs_rebuild = is_damaged && !lsm_may_repair(common->lsm);
+    bool needs_rebuild = false;
     for (uint32_t i = 0; i < store->shard_count; i++) {
         shard_watch(store, store->shards[i], &damage->shards[i], out);
         is_damaged |= damage->shards[i].damaged_beats > 0;

@@ -373,8 +373,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
     is_too_early |= needs_copy && !shard_is_primary(shard);
     /* The learner would discard its rows, which may be the only intact copy of some (R13). */
-    if (needs_copy && join->last_position != JOIN_NOTHING && common > 0 &&
-        lsm_may_repair(shard->store->lsm))
+    if (needs_copy && join->last_position != JOIN_NOTHING && common > 0)
         is_too_early |= !lsm_tree_is_checked(shard->tree, shard->store->now_us);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
         /* Ignore this request to catch up, which the learner will repeat. Either the node's

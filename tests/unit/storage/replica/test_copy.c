@@ -62,13 +62,7 @@ static void setup(void) {
 
 static void teardown(void) { world_close(world); }
 
-static void setup_old_format(void) {
-    world_use_old_format();
-    setup();
-}
-
 TestSuite(copy, .init = setup, .fini = teardown);
-TestSuite(old_format_copy, .init = setup_old_format, .fini = teardown);
 
 static uint64_t digest(uint32_t node) {
     return inspect_fragment_digest(
@@ -159,17 +153,6 @@ Test(copy, it_ends_after_the_primary_has_repaired_its_files_from_memory) {
     assert_files_have_all_rows();
 }
 
-Test(old_format_copy, damage_does_not_spread_and_the_last_replica_serves) {
-    damage_all_files(0);
-    blocked_file = COPY_NO_FILE;
-    world_run_for(world, 4000000);
-    cr_assert_eq(learner_stage(), COPY_EMPTY);
-    cr_assert_not(inspect_is_damaged(world->nodes[1].store));
-    cr_assert(inspect_is_damaged(world->nodes[0].store));
-    cr_assert_null(world->nodes[0].stopped);
-    cr_assert_eq(world_read(world, 1, ROWS, 0), 1);
-}
-
 /* Damages a file that the background verification has just passed, or will reach last. */
 static uint64_t damage_last_file(uint32_t node) {
     uint64_t number = 0;
@@ -187,16 +170,6 @@ Test(copy, damage_of_one_replica_gets_the_unnoticed_damage_of_the_other_repaired
     lsm_file_suspect(world->nodes[1].store->common.lsm, damage_last_file(1));
     finish();
     assert_files_have_all_rows();
-}
-
-Test(old_format_copy, a_replica_is_not_given_up_for_one_with_unnoticed_damage) {
-    finish();
-    damage_last_file(0);
-    lsm_file_suspect(world->nodes[1].store->common.lsm, damage_last_file(1));
-    world_run_for(world, 3000000);
-    cr_assert(inspect_is_damaged(world->nodes[0].store));
-    cr_assert_null(world->nodes[1].stopped);
-    cr_assert_eq(world->shards[0].replica_count, 2);
 }
 
 Test(copy, a_drop_makes_it_fit_on_a_full_disk) {

@@ -98,18 +98,6 @@ Test(cold_passes, a_move_waits_for_disk_space_on_the_backup_too) {
     world_close(test.world);
 }
 
-Test(cold_passes, a_damaged_source_cedes_nothing) {
-    world_use_old_format();
-    struct move_world test;
-    cold_world_open(&test);
-    damage_files(&test);
-    const uint64_t reads = read_count(&test);
-    move_order(&test, SOURCE, TARGET, SECOND_US / 4);
-    cr_assert_eq(move_owned_count(&test, TARGET), 0);
-    cr_assert(read_count(&test) > reads && read_count(&test) < reads + 50);
-    world_close(test.world);
-}
-
 /* R17 */
 Test(cold_passes, a_source_with_lost_rows_cedes_nothing) {
     struct move_world test;

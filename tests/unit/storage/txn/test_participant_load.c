@@ -639,35 +639,6 @@ static struct shard_world *world_updated_over_damaged_backup(void) {
     return world;
 }
 
-Test(participant_load, a_backup_that_needs_a_damaged_block_leaves_the_in_sync_set) {
-    world_use_old_format();
-    struct shard_world *world = world_updated_over_damaged_backup();
-    cr_assert_eq(world->shards[0].replica_count, 1);
-    cr_assert_eq(world_read(world, 1, 0, 0), 1);
-    world_close(world);
-}
-
-Test(participant_load, a_failover_that_is_stuck_at_damage_admits_an_intact_replica) {
-    world_use_old_format();
-    struct shard_world *world = world_with_rows(2, 1);
-    evict_always(world, 1);
-    damage_files(world, 1);
-    const struct world_write update = {.kind = WRITE_UPDATE, .k = 1, .mode = COMMIT_AFTER};
-    ask_ok(world, write_many(world, update, 1, 0));
-    world_kill(world, 0);
-    world_run_for(world, SECOND_US);
-    cr_assert_eq(world_shard(world, 1, 1)->role.state, SHARD_EQUALISING);
-    cr_assert_eq(world->shards[0].replica_count, 1);
-    world_start(world, 0);
-    for (uint32_t i = 0; i < 300 && world->shards[0].replica_count == 1; i++)
-        world_run_for(world, SECOND_US / 100);
-    cr_assert_eq(world->shards[0].replica_count, 2);
-    world_kill(world, 1);
-    world_run_for(world, SECOND_US);
-    cr_assert_eq(world_read(world, 1, 0, 0), 1);
-    world_close(world);
-}
-
 Test(participant_load, a_backup_that_needs_a_damaged_block_repairs_it_and_stays_in_sync) {
     struct shard_world *world = world_updated_over_damaged_backup();
     cr_assert_eq(world->shards[0].replica_count, 2);
