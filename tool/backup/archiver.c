@@ -20,6 +20,9 @@
  *       pause between two writes of its head therefore doubles, up to HEAD_PAUSE_S_MAX.
  *   (ARCHIVER-7) A round asks for unlogged commits after it has read the binlog's end, records them
  *       first, and uploads nothing after that end. No segment thus follows an unrecorded one (B5).
+ *   (ARCHIVER-8) A schedule of release 0.11 may lack the binlog. The archiver turns it on only from
+ *       FORMAT_LEVEL_0_12, because a running channel could otherwise log several transactions under
+ *       one GTID.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -31,6 +34,7 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "base/format_level.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "io/crash.h"
@@ -43,6 +47,7 @@
 #include "tool/backup/archive/uploader.h"
 #include "tool/backup/backup.h"
 #include "tool/backup/schedule.h"
+#include "tool/link/admin_request.h"
 #include "tool/link/sql_link.h"
 #include "tool/tool.h"
 
@@ -533,6 +538,13 @@ static void report_write(struct archiver *archiver) {
     memcpy(archiver->logged_problem, archiver->problem, sizeof archiver->problem);
 }
 
+/* ARCHIVER-8 */
+static bool binlog_is_wanted(struct archiver *archiver) {
+    return archiver->stream[0] != '\0' ||
+           json_get_number(admin_describe(archiver->deployment, &archiver->round_arena),
+                           "format_level") >= FORMAT_LEVEL_0_12;
+}
+
 /* Returns whether the next round should follow at once. */
 static bool round_run(struct archiver *archiver) {
     arena_reset(&archiver->round_arena);
@@ -541,11 +553,12 @@ static bool round_run(struct archiver *archiver) {
                     store_ok(archiver, archive_check_exists(archiver->archive)); /* ARCHIVER-5 */
     backup_review(archiver);
     if (is_known) rehearsal_review(archiver);
-    if (is_known && archiver->stream[0] == '\0') {
+    const bool wants_binlog = is_known && binlog_is_wanted(archiver);
+    if (wants_binlog && archiver->stream[0] == '\0') {
         schedule_turn_binlog_on(archiver->deployment);
         is_known = identity_read(archiver);
     }
-    bool is_uploaded = is_known && binlog_follow(archiver);
+    bool is_uploaded = is_known && wants_binlog && binlog_follow(archiver);
     /* Backups are all the more needed while the binlog cannot be uploaded. */
     if (is_known) (void)backups_follow(archiver);
     report_write(archiver);

@@ -66,7 +66,7 @@ const char *report_upgrade_note(struct status_report *report) {
                             others);
     if (level == 0 || level == highest) return "";
     return arena_printf(arena,
-                        "An upgrade is unfinished: the older release can still be put back. "
+                        "An upgrade is unfinished: the previous release can still be put back. "
                         "`tessera upgrade --finish` ends that, and raises the format level to %u.",
                         highest);
 }

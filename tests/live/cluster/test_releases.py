@@ -3,8 +3,11 @@
 A failure here means that a change has broken a promise of docs/operating/upgrading.md. Do not write the fixtures again.
 """
 import contextlib
+import glob
 import json
+import os
 import pathlib
+import shutil
 import tarfile
 
 import pytest
@@ -146,6 +149,31 @@ def test_a_spatial_key_gets_entries_only_by_force_after_the_upgrade():
         for table in "documents", "early":
             assert answer(f"ALTER TABLE {table} COMMENT 'x'") == [] and search(table) == ["NULL", "2"]
             assert answer(f"ALTER TABLE {table} FORCE") == [] and search(table) == ["place", "2"]
+
+
+def test_an_older_schedule_turns_the_binlog_on_only_after_the_upgrade():
+    def backups():
+        return json.loads(cluster.tool("status", "--json"))["backups"]
+
+    cluster = Cluster()
+    with contextlib.ExitStack() as stack:
+        start(cluster, fixtures.FOLDER / "0.11.0/replicated.tar.xz", stack)
+        answer = stack.enter_context(fixtures.Session(cluster)).answer
+        assert answer("XA COMMIT 'undecided'") == []
+        cluster.tool("backup", "schedule", store := f"{cluster.directory}/store", "--upload-every", "1s")
+        schedule = pathlib.Path(cluster.data, "archiver/schedule.json")
+        text = schedule.read_text()
+        cluster.tool("backup", "schedule", "--off")
+        cluster.tool("binlog", "off")
+        shutil.rmtree(store)
+        os.mkdir(store, 0o700)
+        schedule.touch(0o600)
+        schedule.write_text(text)
+        cluster.tool("start")
+        assert wait_until(lambda: glob.glob(f"{store}/backups/*/manifest")), backups()
+        assert answer("SELECT @@tessera_binlog_uuid") == [""] and "problem" not in backups()
+        cluster.tool("upgrade", "--finish")
+        assert wait_until(lambda: answer("SELECT @@tessera_binlog_uuid") != [""]), backups()
 
 
 @each_archive
