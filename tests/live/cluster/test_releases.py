@@ -171,7 +171,8 @@ def test_an_older_schedule_turns_the_binlog_on_only_after_the_upgrade():
         schedule.write_text(text)
         cluster.tool("start")
         assert wait_until(lambda: glob.glob(f"{store}/backups/*/manifest")), backups()
-        assert answer("SELECT @@tessera_binlog_uuid") == [""] and backups()["problems"] == []
+        assert wait_until(lambda: backups()["warnings"] == []), backups()
+        assert answer("SELECT @@tessera_binlog_uuid") == [""]
         # The command is refused until the controller has removed the stopped stream daemon.
         assert wait_until(lambda: "is now" in cluster.tool("upgrade", "--finish", check=False))
         assert wait_until(lambda: answer("SELECT @@tessera_binlog_uuid") != [""]), backups()
