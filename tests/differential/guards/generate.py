@@ -93,7 +93,10 @@ class Statement:
     def text(self):
         place = self.chance.choice(QUERIES + CHANGES)
         while "{g}" in place:
-            place = place.replace("{g}", self.guarded(), 1)
+            guarded = self.guarded()
+            # MySQL knows that t.id is never NULL, and drops a sort key that is then constant without computing it.
+            if "ORDER BY {g}" not in place or not guarded.startswith(f"CASE t.id IS NULL WHEN 0 THEN {OVERFLOW}"):
+                place = place.replace("{g}", guarded, 1)
         plain = self.chance.choice([hazard for hazard in OF_A_ROW if "SELECT" not in hazard and "counted" not in hazard])
         # A condition on a table and a constant alone sees all rows of that table in a hash join, also in MySQL.
         hazard = self.hazard()
