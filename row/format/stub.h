@@ -57,8 +57,9 @@
 /* A shard splits and joins a row in one step, so it leaves a longer one to the SQL daemon. */
 #define LOCAL_ROW_BYTES_MAX (2 * MIB)
 
+/* A header with both marks is neither a stub nor a part, and so fails every verification. */
 static inline bool row_has_mark(struct slice row, uint32_t mark) {
-    return row.size >= ROW_HEADER_BYTES && (load_le16(row.data) & mark) != 0;
+    return row.size >= ROW_HEADER_BYTES && (load_le16(row.data) & (ROW_STUB | ROW_PART)) == mark;
 }
 static inline bool row_is_stub(struct slice row) { return row_has_mark(row, ROW_STUB); }
 static inline bool row_is_part(struct slice row) { return row_has_mark(row, ROW_PART); }

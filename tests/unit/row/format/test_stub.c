@@ -149,6 +149,16 @@ static struct slice fill(struct sample *s, struct slice row, struct slice stub_b
     return local_stub_fill(&stub, s->recipe.layout, cuts, parts, &out);
 }
 
+Test(stub, a_header_with_both_marks_is_corrupt) {
+    struct sample s;
+    sample_open(&s);
+    const uint8_t bytes[32] = {0, (ROW_STUB | ROW_PART) >> 8};
+    const struct slice row = slice_of(bytes, sizeof bytes);
+    cr_assert_not(row_is_part(row) || row_is_stub(row));
+    cr_assert_eq(stub_verify(s.recipe.layout, row), STATUS_CORRUPT);
+    arena_close(&s.arena);
+}
+
 Test(stub, a_local_stub_has_the_keys_of_its_row_and_is_filled_cut_by_cut) {
     struct sample s;
     sample_open(&s);
