@@ -18,6 +18,10 @@ def says(host, probe, text):
     assert wait_until(lambda: text in host.tool("health", probe, check=False), 60), host.tool("health", probe, check=False)
 
 
+def has_rows(status, address):
+    return status["rebalancing"]["is_complete"] and any(node["shards"] for node in status["nodes"] if node["host"] == address)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("large, replicas", [(1, 2), (1, 3), (3, 2)])
 @pytest.mark.alone
@@ -31,6 +35,8 @@ def test_hosts_with_six_one_and_one_daemons_come_to_survive_the_large_one(check,
         with HostLoad(hosts, [small, other], check) as load:
             shows(hosts[small], f"all rows have {replicas} copies")
             shows(hosts[small], "It would survive the loss of any one host.")
+            # The small host could serve alone at the end if all rows were still in its node group.
+            assert wait_until(lambda: has_rows(hosts[small].status(), hosts[other].address) or time.sleep(0.5), 180)
             nodes = hosts[small].status()["nodes"]
             elsewhere = {shard for node in nodes if node["host"] != hosts[large].address for shard in node["shards"]}
             check("each shard has a copy on a small host", elsewhere == {shard for node in nodes for shard in node["shards"]})
