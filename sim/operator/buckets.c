@@ -15,6 +15,11 @@
 #define SETTLE_US     30000000
 #define CALM_BEGIN_US 300000
 
+/* Each repetition of an order makes the stores log a configuration. At the usual rate, that can
+ * exceed the little log that a seed retains for a full copy, for which the move may be waiting. */
+#define FAST_REPEATS_MAX 100
+#define SLOW_REPEAT_US   3000000
+
 #define BUFFER_BYTES_MIN 4096u
 
 /* ---- Drawing ---- */
@@ -70,7 +75,8 @@ static void order_send(struct buckets *buckets) {
                   .payload = writer_written(&writer)}};
     message.header.to_node = sim_cluster_leader(buckets->sim_cluster);
     sim_inject(buckets->sim, &message);
-    buckets->repeat_us = sim_now(buckets->sim) + REPEAT_US;
+    buckets->repeat_us = sim_now(buckets->sim) +
+                         (++buckets->sent_count > FAST_REPEATS_MAX ? SLOW_REPEAT_US : REPEAT_US);
 }
 
 /* Returns a random shard other than `except`, or 0 if there is none. */
@@ -97,6 +103,7 @@ static void order_draw(struct buckets *buckets) {
         if ((checker->owners[i] == source || !has_one_source) && random_chance(random, share))
             bucket_set_add(&buckets->wanted, i);
     buckets->nonce++;
+    buckets->sent_count = 0;
     buckets->counts.orders++;
     buckets->replace_us = sim_now(buckets->sim) + (random_below(random, ORDER_US_MAX) >>
                                                    (random_chance(random, 0.2) ? 4 : 0));
@@ -301,6 +308,7 @@ static void orders_withdraw(struct buckets *buckets) {
         buckets->target = shard;
         buckets->wanted = known->owned;
         buckets->nonce++;
+        buckets->sent_count = 0;
         order_send(buckets);
     }
     buckets->is_target_full = false;

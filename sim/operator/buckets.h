@@ -51,6 +51,7 @@ struct buckets {
     struct bucket_set wanted;
     uint16_t target;
     uint64_t nonce, repeat_us, replace_us;
+    uint32_t sent_count; /* How often the current order has been sent. */
     /* How often each step has begun, and the nodes that took part the last time. */
     struct move_sighting {
         uint64_t count;
