@@ -1,4 +1,5 @@
 """Tests the rows that statements examine and lock on skewed data, for forms that generators/applications.py does not draw."""
+import os
 import threading
 
 import pymysql
@@ -11,6 +12,8 @@ LATEST = "(SELECT MAX(id) FROM ticket WHERE member = m.id)"
 FIRST_SHOP = "(SELECT id FROM shop WHERE name = 'shop 1')"
 VISITS = ("CREATE TABLE visit (id INT PRIMARY KEY, shop INT NOT NULL, day INT NOT NULL, KEY (shop, day))",
           "INSERT INTO visit SELECT id, id % 293 + 1, day FROM ticket", "ANALYZE TABLE visit")
+# A lookup of a row on disk costs so much that the planner prefers scans, which examine more rows. test_cold_plans.py tests those plans.
+ROWS_ARE_COLD = bool(os.environ.get("TESSERA_TEST_EVICTION"))
 
 
 def connect(cluster):
@@ -67,7 +70,7 @@ def test_each_statement_does_little_work_and_has_the_effect_of_a_plainer_plan(cl
     cursor = connect(cluster)
     for statement, rule in CHEAP:
         got, work = outcome(cursor, statement, "default")
-        assert work < 6000, statement
+        assert work < 6000 or ROWS_ARE_COLD, statement
         plain = statement.replace(LATEST, f"{LATEST} AND t.member = m.id")  # Without the rule, this avoids a Cartesian product.
         assert got == outcome(cursor, plain, f"{rule}=off")[0], statement
 
@@ -84,7 +87,7 @@ def test_a_statement_that_repeats_reads_few_rows_in_spite_of_correlated_columns(
     expected, _ = measured(cursor, statement)
     rows, work = measured(cursor, statement)
     assert not isinstance(rows, int) and rows == expected
-    assert work < work_max
+    assert work < work_max or ROWS_ARE_COLD
 
 
 def test_a_distinct_under_a_limit_locks_only_its_first_rows(cluster):
