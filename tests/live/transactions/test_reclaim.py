@@ -42,6 +42,7 @@ def crash(cluster):
         assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["health"] == "healthy", 60)
 
 
+@pytest.mark.unspilled
 def test_idle_transactions_keep_their_writes_locks_and_savepoints(cluster, check):
     sessions = {}
     for number, level in enumerate(LEVELS):
@@ -73,6 +74,7 @@ def test_idle_transactions_keep_their_writes_locks_and_savepoints(cluster, check
         check("it commits", run(other, f"SELECT COUNT(*), SUM(v), MIN(u), SUM(LENGTH(b)) FROM {table}") == ((201, 20000, -50, 100000),))
 
 
+@pytest.mark.unspilled
 def test_a_waiting_statement_runs_once_and_a_large_transaction_aborts(cluster):
     fill(cluster, "waits")
     holder = session(cluster, "BEGIN", "UPDATE waits SET v = v + 1 WHERE id = 1000")
@@ -90,6 +92,7 @@ def test_a_waiting_statement_runs_once_and_a_large_transaction_aborts(cluster):
     assert run(holder, "SELECT SUM(v), COUNT(*) FROM waits") == ((21502, 200),)
 
 
+@pytest.mark.unspilled
 def test_a_transaction_with_thousands_of_undos_survives(cluster):
     connection = session(cluster, "CREATE TABLE undone (id INT PRIMARY KEY, u INT UNIQUE, v INT DEFAULT 0)", "BEGIN")
     for key in range(1500):
@@ -106,6 +109,7 @@ def test_a_transaction_with_thousands_of_undos_survives(cluster):
     assert run(other, "SELECT COUNT(u), MAX(id), SUM(v) FROM undone") == ((701, 1400, 700),)
 
 
+@pytest.mark.unspilled
 def test_an_ordered_locking_scan_repeats_its_dry_run(cluster):
     fill(cluster, "ordered")
     scanner, other = session(cluster, "BEGIN", "UPDATE ordered SET v = v + 1"), session(cluster)
@@ -122,6 +126,7 @@ def test_an_ordered_locking_scan_repeats_its_dry_run(cluster):
     assert wait_until(lambda: json.loads(cluster.tool("status", "--json"))["health"] == "healthy", 60)
 
 
+@pytest.mark.unspilled
 def test_busy_clients_get_no_error(cluster, tmp_path):
     fill(cluster, "busy")
     session(cluster, "CREATE TABLE jobs (id SERIAL, taken INT DEFAULT 0)", "CREATE TABLE loaded (a INT)")
